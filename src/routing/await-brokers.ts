@@ -40,7 +40,8 @@ export async function awaitVersions(routing: Routing, versions: ViewVersions, co
   const { accessVersion, generation, featureLevel } = versions;
   const { view, groups, clock } = routing;
   const remainingMs = countdown(clock, BROKER_WAIT_MS_MAX);
-  const isShown = (): boolean => view.access.version >= accessVersion && view.featureLevel >= featureLevel && view.amqp.version >= versions.amqpVersion && showsTopic(view, versions);
+  const isShown = (): boolean =>
+    view.access.version >= accessVersion && view.featureLevel >= featureLevel && view.amqp.version >= versions.amqpVersion && showsTopic(view, versions);
   if (!isShown()) await awaitView(routing, remainingMs(), context.signal, isShown);
   await awaitGroups(routing, remainingMs(), () => groups.newestGeneration >= generation);
 }

@@ -200,21 +200,28 @@ export class LocalQueues implements QueuePartitionOwner {
   #viewChanged({ all, leaders }: ViewChange): void {
     const { view, replicaOf } = this.#options;
     // A broker that has just started may know groups and schedules that were deleted long ago.
-    if (!view.ready || view.featureLevel < QUEUES_LEVEL) return;
+    if (!view.ready || view.featureLevel < QUEUES_LEVEL) {
+      this.#version = -1;
+      return;
+    }
     const queues = this.#options.queues();
-    const isNew = all || queues.version !== this.#version || leaders.has(METADATA_REPLICA_SET);
+    // Without the list of changes, declaring queues one by one would take quadratic time.
+    const changed = all || leaders.has(METADATA_REPLICA_SET) ? undefined : queues.changedSince(this.#version);
     this.#version = queues.version;
-    if (isNew) this.#updateGroups();
-    const ids = isNew ? view.topics().flatMap(({ assignments }) => assignments.map(({ replicaSetId }) => replicaSetId)) : leaders;
+    this.#updateGroups(changed?.map(({ id }) => id) ?? this.#queues.keys());
+    const topics = changed?.flatMap(({ topic }) => view.topic(topic) ?? []) ?? view.topics();
+    const ids = new Set([...topics.flatMap(({ assignments }) => assignments.map(({ replicaSetId }) => replicaSetId)), ...leaders]);
     for (const id of ids) {
       const replica = id === METADATA_REPLICA_SET ? undefined : replicaOf(id);
       if (replica !== undefined && this.#uses(replica)) this.#partitionOf(replica).reconcile();
     }
   }
 
-  #updateGroups(): void {
+  #updateGroups(ids: Iterable<number>): void {
     const queues = this.#options.queues();
-    for (const [id, queue] of this.#queues) {
+    for (const id of ids) {
+      const queue = this.#queues.get(id);
+      if (queue === undefined) continue;
       const info = queues.group(id);
       // Partitions do not report while a group has no limits, so the accounts of its lender are out of date.
       if (!isLimited(queue.info.settings)) this.#lenders.byGroup.delete(id);

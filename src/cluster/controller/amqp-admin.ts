@@ -33,7 +33,12 @@ export function amqpAdmin(leader: MetadataLeader, options: Options): AmqpAdmin {
 /** The brokers take turns. Counting their loads would visit every partition for each queue, and would place queues that are declared together alike. */
 function newTopic({ view, topicDefaults, clock, random }: Options, rotation: number): Omit<NewTopic, "mayNameTopic"> {
   const replicas = defaultReplicas(view);
-  const candidates = candidatesFor(replicas, { brokers: () => view.brokers(), broker: (id) => view.broker(id), isAlive: (id) => view.isAlive(id), topics: () => [] });
+  const candidates = candidatesFor(replicas, {
+    brokers: () => view.brokers(),
+    broker: (id) => view.broker(id),
+    isAlive: (id) => view.isAlive(id),
+    topics: () => [],
+  });
   return {
     topicId: random.uuid(),
     createdMs: clock.wallMs(),

@@ -48,6 +48,14 @@ export interface Answers {
   readonly "topic-version": TopicVersion | null;
 }
 
-const READS: readonly ControllerRequest["kind"][] = ["check-removal", "broker-progress", "list-moves", "group-version", "issued-ids", "topic-version", "amqp-version"];
+const READS: readonly ControllerRequest["kind"][] = [
+  "check-removal",
+  "broker-progress",
+  "list-moves",
+  "group-version",
+  "issued-ids",
+  "topic-version",
+  "amqp-version",
+];
 
 export const isRead = ({ kind }: ControllerRequest): boolean => READS.includes(kind);

@@ -30,7 +30,14 @@ interface SavedAmqp {
   };
 }
 
-const PREDECLARED = { "": "direct", "amq.direct": "direct", "amq.fanout": "fanout", "amq.topic": "topic", "amq.headers": "headers", "amq.match": "headers" } as const;
+const PREDECLARED = {
+  "": "direct",
+  "amq.direct": "direct",
+  "amq.fanout": "fanout",
+  "amq.topic": "topic",
+  "amq.headers": "headers",
+  "amq.match": "headers",
+} as const;
 
 /**
  * The virtual hosts of AMQP with their exchanges, stored queues, bindings and policies. A queue exists exactly as long as its topic and its group. The cost of a

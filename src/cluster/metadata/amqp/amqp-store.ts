@@ -58,7 +58,8 @@ export class AmqpStore {
   checkRoom(kind: Counted, object: Sized, replaced?: Sized): void {
     if (replaced === undefined && this.#counts[kind] >= amqpLimits[kind]) throw exceeded(this.#counts[kind], COUNTED[kind], amqpLimits[kind]);
     const added = bytesOf(object) - (replaced === undefined ? 0 : bytesOf(replaced));
-    if (added > 0 && this.#bytes + added > amqpLimits.storedBytes) throw exceeded(this.#bytes, "bytes in the names and arguments of AMQP objects", amqpLimits.storedBytes);
+    if (added > 0 && this.#bytes + added > amqpLimits.storedBytes)
+      throw exceeded(this.#bytes, "bytes in the names and arguments of AMQP objects", amqpLimits.storedBytes);
   }
 
   addVhost(vhost: string): void {

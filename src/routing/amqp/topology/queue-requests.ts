@@ -135,7 +135,12 @@ export async function deleteQueue(known: KnownTopology, at: AmqpName, options: Q
   return ready;
 }
 
-async function countsToDelete({ routing }: KnownTopology, queue: AmqpQueue, { ifUnused, ifEmpty }: QueueDeletion, { call }: TopologyCall): Promise<QueueCounts> {
+async function countsToDelete(
+  { routing }: KnownTopology,
+  queue: AmqpQueue,
+  { ifUnused, ifEmpty }: QueueDeletion,
+  { call }: TopologyCall,
+): Promise<QueueCounts> {
   const isNeeded = ifUnused || ifEmpty;
   const remainingMs = isNeeded ? call.remainingMs : countdown(routing.clock, Math.min(COUNT_MS_MAX, call.remainingMs() / 2));
   const counts = await queue.count({ ...call, remainingMs }).catch(toRefusal);
