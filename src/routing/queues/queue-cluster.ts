@@ -5,6 +5,7 @@ import type { RecordCodec } from "../../broker/formats/record-codec.js";
 import { LOAN_MS } from "../../broker/queues/limit-borrower.js";
 import type { QueueCluster } from "../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
+import { ownSessionCall } from "../amqp/own-call.js";
 import { append, type PlainRecord } from "../append.js";
 import type { Routing } from "../routing.js";
 import { createTopic } from "../topics.js";
@@ -24,7 +25,11 @@ export const queueCluster = (routing: Routing, codec: RecordCodec): QueueCluster
     const partition = origin % (routing.view.topic(topic)?.partitions ?? 1);
     await append(routing, { topic, partition, acks: "quorum", batch, records }, ownCall(countdown(routing.clock, WRITE_MS)));
   },
-  expireQueue: () => Promise.reject(new QuireError("UNSUPPORTED", "this broker cannot delete AMQP queues")),
+  async expireQueue({ id, topic }) {
+    const queue = routing.view.amqp.queuesOfTopic(topic).find(({ group }) => group === id);
+    const call = { ...ownSessionCall(), remainingMs: countdown(routing.clock, WRITE_MS) };
+    if (queue !== undefined) await routing.amqp.topology.deleteQueue(queue, { ifUnused: false, ifEmpty: false, id: queue.id }, { call, connection: undefined });
+  },
   borrow: (group, demands) => askController(routing, { kind: "borrow", group, demands }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
 });
 
