@@ -66,6 +66,13 @@ export const amqpLimits = {
   longHeldMs: 1_800_000,
   /** The direct replies that a channel sends while its client lags in reading. Further ones are dropped. */
   unreadReplyBytes: 32 * MIB,
+  /** The memory of the messages in one open transaction, and in all of a broker. */
+  transactionBytes: 64 * MIB,
+  openTransactionsBytes: 256 * MIB,
+  /** The time in which a commit is tried again. It covers several elections. */
+  commitMs: 30_000,
+  /** The pause between attempts with messages that have met a full disk. */
+  fullDiskRetryMs: 1_000,
   /** The records that a consumer of a stream reads at a time, and holds until it has room for them. */
   streamPortionBytes: MIB / 4,
   /** The time in which the leaders must look up the offsets of a stream. */

@@ -315,6 +315,11 @@ export const metrics = {
     labels: [],
     help: "Size of the Kafka requests that are being received or handled. Above 64 MiB, large requests wait.",
   },
+  quire_amqp_published_total: {
+    type: "counter",
+    labels: ["outcome"],
+    help: "Messages of AMQP clients: routed to a queue, or unroutable and then returned or dropped. Routed messages that a queue refused also count as refused.",
+  },
   quire_amqp_dead_letters_total: {
     type: "counter",
     labels: ["reason", "outcome"],

@@ -1,9 +1,8 @@
 import type { DeathReason } from "../../../base/amqp/death-reason.js";
-import { fieldOf, integerOf } from "../../../base/amqp/field-table.js";
 import type { AmqpMessage } from "../../../base/amqp/message.js";
+import { delayMsOf } from "../../../base/amqp/message-delay.js";
 import type { AmqpName, QueueRules } from "../../../base/amqp/topology.js";
 import type { QuireError } from "../../../base/errors.js";
-import { queueLimits } from "../../../base/limits.js";
 import type { SessionCall } from "../../../security/session-call.js";
 import type { Routing } from "../../routing.js";
 import type { AmqpQueue, Published } from "../amqp-queue.js";
@@ -78,8 +77,6 @@ function routeLetters({ amqp, time }: DeadLetterRouting, { vhost, name }: AmqpNa
   }
   return { copies, routed };
 }
-
-const delayMsOf = ({ properties }: AmqpMessage): number => Math.min(Math.max(0, integerOf(fieldOf(properties.headers, "x-delay")) ?? 0), queueLimits.delayMs);
 
 async function publishCopies(target: AmqpQueue, copies: readonly Copy[], call: SessionCall, refusals: Map<DyingMessage, QuireError>): Promise<void> {
   const refused = await target.publish(copies, call);

@@ -1,0 +1,103 @@
+/** Commits the publishes and acks of a channel as one transaction of Quire, which is atomic across stored queues and streams. */
+import { amqpLimits } from "../../base/amqp/amqp-limits.js";
+import { preconditionFailed } from "../../base/amqp/amqp-refusals.js";
+import { countdown, ownCall } from "../../base/call-context.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
+import { transactionLimits } from "../../base/limits.js";
+import { retryDelayMs } from "../../base/retry.js";
+import { delay } from "../../base/waiting.js";
+import type { SessionCall } from "../../security/session-call.js";
+import { distributeRecords, type PartitionAppend, type PlainRecord } from "../append.js";
+import { encodeBatches, sizeLimitsFor } from "../encode-batch.js";
+import type { Routing } from "../routing.js";
+import type { Progress } from "../transactions/add-progress.js";
+import type { IdSource } from "../transactions/transaction-steps.js";
+import { WholeTransactions } from "../transactions/whole-transactions.js";
+import type { AmqpQueue, Published } from "./amqp-queue.js";
+import { topicCall } from "./own-call.js";
+import { recordsFor } from "./topic-publish.js";
+
+/** The messages for each queue, in order. */
+export type Copies = ReadonlyMap<AmqpQueue, readonly Published[]>;
+
+const RETRY_DELAYS = { retryDelayMsMin: 20, retryDelayMsMax: 250 };
+
+export class AmqpTransactions {
+  readonly #routing: Routing;
+  readonly #whole: WholeTransactions;
+  #bytes = 0;
+
+  constructor(routing: Routing, ids: IdSource) {
+    this.#routing = routing;
+    this.#whole = new WholeTransactions(routing, ids);
+  }
+
+  /** Counts the memory of messages that wait for their commit. A negative number frees it. @throws QuireError THROTTLED */
+  reserve(bytes: number): void {
+    const limit = amqpLimits.openTransactionsBytes;
+    if (bytes > 0 && this.#bytes + bytes > limit) {
+      throw new QuireError("THROTTLED", `the open transactions on this broker hold ${this.#bytes} bytes; the limit is ${limit}: commit more often`);
+    }
+    this.#bytes += bytes;
+  }
+
+  /**
+   * Temporary queues get their copies after the commit, and may refuse them.
+   *
+   * @throws QuireError WRITE_OUTCOME_UNKNOWN if the transaction may be committed; PRECONDITION_FAILED if only a temporary queue lacks its messages; any other
+   * error if it has no effect
+   */
+  async commit(copies: Copies, jobs: Progress["jobs"], call: SessionCall): Promise<void> {
+    const stored = [...copies].filter(([{ kind }]) => kind !== "temporary");
+    const steps = stored.reduce((sum, [, messages]) => sum + messages.length, jobs.length);
+    // A single step is atomic by itself, and saves the round to the coordinator. The caller settles the acks afterwards in any case.
+    if (steps > 1) await this.#transact(new Map(stored), jobs, call);
+    else for (const refusal of await refusalsOf(stored, call)) throw refusal;
+    const temporary = [...copies].filter(([{ kind }]) => kind === "temporary");
+    for (const { message } of await refusalsOf(temporary, call)) throw preconditionFailed(`partial tx completion: ${message}`);
+  }
+
+  /** An abort returns the acknowledged messages to their queues, so only a transaction without acks is sure to survive a failover. */
+  async #transact(copies: Copies, jobs: Progress["jobs"], call: SessionCall): Promise<void> {
+    const { clock, random } = this.#routing;
+    if (jobs.length > transactionLimits.progressPerRequest) {
+      throw preconditionFailed(`the transaction acknowledges ${jobs.length} batches; the limit is ${transactionLimits.progressPerRequest}: commit more often`);
+    }
+    const context = ownCall(countdown(clock, amqpLimits.commitMs));
+    for (let attempt = 1; ; attempt++) {
+      const appends = await this.#appendsOf(copies, call);
+      if (appends.length + jobs.length === 0) return;
+      const error = await this.#whole.run(appends, { offsets: [], jobs }, context).then(() => undefined, toQuireError);
+      if (error === undefined) return;
+      const delayMs = retryDelayMs(attempt, RETRY_DELAYS, random);
+      if (!isPassing(error) || delayMs >= context.remainingMs()) throw error;
+      await delay(clock, delayMs);
+    }
+  }
+
+  /** Leaves out the queues that were deleted meanwhile. Several queues may have adopted one topic. */
+  async #appendsOf(copies: Copies, call: SessionCall): Promise<PartitionAppend[]> {
+    const routing = this.#routing;
+    const byTopic = new Map<string, PlainRecord[]>();
+    for (const [queue, messages] of copies) {
+      const info = routing.amqp.topology.queue(queue.spec) === queue ? routing.view.amqp.queue(queue.spec) : undefined;
+      if (info === undefined) continue;
+      await topicCall(call, info).require([{ operation: "write", resource: "topic", name: info.topic }]);
+      byTopic.set(info.topic, (byTopic.get(info.topic) ?? []).concat(recordsFor(routing, info, messages)));
+    }
+    return [...byTopic].flatMap(([topic, records]) => {
+      const parts = distributeRecords(routing, topic, records);
+      const batches = encodeBatches(parts, routing.time.now().latestMs, sizeLimitsFor({ limits: routing.writer.limits, view: routing.view }, topic));
+      return batches.map((batch, at): PartitionAppend => ({ topic, acks: "quorum", batch, ...(parts[at] as (typeof parts)[number]) }));
+    });
+  }
+}
+
+async function refusalsOf(copies: readonly [AmqpQueue, readonly Published[]][], call: SessionCall): Promise<QuireError[]> {
+  const answers = await Promise.all(copies.map(([queue, messages]) => queue.publish(messages, call)));
+  return answers.flatMap((refusals) => [...refusals.values()]);
+}
+
+/** A missing topic is new to its leader, or the next attempt leaves it out. A full queue or disk would not change in time. */
+const isPassing = ({ reason, status }: QuireError): boolean =>
+  reason === "TRANSACTION_ABORTED" || reason === "TOPIC_NOT_FOUND" || reason === "NOT_LEADER" || reason === "STALE_TERM" || status === "UNAVAILABLE";

@@ -1,0 +1,112 @@
+/** Checks the messages of a publisher, and finds their queues. */
+import { onExchange } from "../../base/amqp/amqp-permissions.js";
+import { describeObject, exchangeNotFound, preconditionFailed } from "../../base/amqp/amqp-refusals.js";
+import { fieldOf, withoutField } from "../../base/amqp/field-table.js";
+import type { AmqpMessage } from "../../base/amqp/message.js";
+import { delayMsOf } from "../../base/amqp/message-delay.js";
+import { tableBytes } from "../../base/amqp/table-codec.js";
+import { QuireError } from "../../base/errors.js";
+import { queueLimits } from "../../base/limits.js";
+import type { Usage } from "../../security/quotas/meter.js";
+import type { SessionCall } from "../../security/session-call.js";
+import type { AmqpQueue, Published } from "./amqp-queue.js";
+import type { Route, TopologyView } from "./topology-port.js";
+
+export interface RoutedMessage extends Route {
+  /** Without `BCC`. */
+  readonly message: AmqpMessage;
+}
+
+export interface Publisher {
+  readonly vhost: string;
+  /** The only value that the property `user-id` may have. */
+  readonly user: string;
+  readonly call: SessionCall;
+}
+
+/** Routes the messages that arrive together. It checks the permission for each exchange once, so it must not be kept. */
+export class MessageRouter {
+  readonly #topology: TopologyView;
+  readonly #publisher: Publisher;
+  readonly #allowed = new Set<string>();
+
+  constructor(topology: TopologyView, publisher: Publisher) {
+    this.#topology = topology;
+    this.#publisher = publisher;
+  }
+
+  /** Returns a promise only if this broker must catch up first. @throws QuireError PERMISSION_DENIED, EXCHANGE_NOT_FOUND, PRECONDITION_FAILED, NOT_READY */
+  route(message: AmqpMessage): RoutedMessage | Promise<RoutedMessage> {
+    const waiting = this.#checkPermission(message.exchange);
+    if (waiting !== undefined) return waiting.then(() => this.route(message));
+    checkProperties(message, this.#publisher.user);
+    const behind = this.#topology.catchUpIfPossible(this.#publisher.call);
+    return behind === undefined ? this.#routeOrCatchUp(message) : behind.then(() => this.#routeOrCatchUp(message));
+  }
+
+  #checkPermission(name: string): Promise<unknown> | undefined {
+    if (this.#allowed.has(name)) return undefined;
+    const { call, vhost } = this.#publisher;
+    const waiting = call.require([onExchange("write", { vhost, name })]);
+    if (waiting === undefined) this.#allowed.add(name);
+    return waiting?.then(() => this.#allowed.add(name));
+  }
+
+  #routeOrCatchUp(message: AmqpMessage): RoutedMessage | Promise<RoutedMessage> {
+    const routed = this.#route(message);
+    if (routed !== undefined && routed.queues.length > 0) return routed;
+    const behind = this.#topology.catchUp(this.#publisher.call);
+    return behind === undefined ? (routed ?? this.#refuse(message)) : behind.then(() => this.#route(message) ?? this.#refuse(message));
+  }
+
+  #route(message: AmqpMessage): RoutedMessage | undefined {
+    const exchange = this.#topology.exchange({ vhost: this.#publisher.vhost, name: message.exchange });
+    if (exchange === undefined) return undefined;
+    if (exchange.internal) throw new QuireError("PERMISSION_DENIED", `cannot publish to internal ${describeObject("exchange", exchange)}`);
+    const { queues, delayed } = this.#topology.route(exchange, message);
+    return { queues, delayed, message: withoutBlindCopies(message) };
+  }
+
+  #refuse({ exchange: name }: AmqpMessage): never {
+    throw exchangeNotFound({ vhost: this.#publisher.vhost, name });
+  }
+}
+
+export const copyFor = ({ message, delayed }: RoutedMessage, queue: AmqpQueue): Published => ({
+  message,
+  delayMs: delayed.has(queue) ? delayMsOf(message) : 0,
+});
+
+/** Publishes a single message, and charges the quotas. Returns whether it reached a queue. @throws QuireError as `MessageRouter.route`, or a queue's refusal */
+export async function publishMessage(topology: TopologyView, message: AmqpMessage, publisher: Publisher): Promise<boolean> {
+  const { call } = publisher;
+  await call.turn(usageOf(message));
+  const routed = await new MessageRouter(topology, publisher).route(message);
+  const answers = await Promise.all(routed.queues.map((queue) => queue.publish([copyFor(routed, queue)], call)));
+  for (const refusals of answers) for (const refusal of refusals.values()) throw refusal;
+  return routed.queues.length > 0;
+}
+
+/** A message counts once, however many queues it reaches. */
+export const usageOf = ({ body, properties: { headers = [] } }: AmqpMessage): Usage => ({
+  requestsPerSecond: 1,
+  recordsInPerSecond: 1,
+  bytesInPerSecond: body.length + tableBytes(headers),
+});
+
+function checkProperties({ properties: { expiration, userId, headers } }: AmqpMessage, user: string): void {
+  if (expiration !== undefined && !(/^\+?\d+$/.test(expiration) && Number(expiration) <= queueLimits.ttlMs)) {
+    throw preconditionFailed(`invalid expiration '${expiration}': use a whole number of milliseconds from 0 to ${queueLimits.ttlMs}`);
+  }
+  if (userId !== undefined && userId !== user) throw preconditionFailed(`user_id property set to '${userId}' but authenticated user was '${user}'`);
+  if (headers === undefined) return;
+  for (const name of ["CC", "BCC"]) {
+    if ((fieldOf(headers, name)?.type ?? "A") !== "A") throw preconditionFailed(`invalid message: the header ${name} must be an array of routing keys`);
+  }
+}
+
+function withoutBlindCopies(message: AmqpMessage): AmqpMessage {
+  const { headers } = message.properties;
+  if (headers === undefined || fieldOf(headers, "BCC") === undefined) return message;
+  return { ...message, properties: { ...message.properties, headers: withoutField(headers, "BCC") } };
+}
