@@ -1,5 +1,5 @@
 /** The table of listeners: the protocols that a broker can serve beside gRPC, each on a port of its own. README.md says what follows from a row. */
-import { KAFKA_LEVEL } from "../base/feature-level.js";
+import { AMQP_LEVEL, KAFKA_LEVEL } from "../base/feature-level.js";
 
 export interface ListenerRow<Name extends string = string> {
   /** The section of the protocol's settings, its flag, its key in the addresses of a broker, and its port in Kubernetes. Lower-case letters and digits. */
@@ -28,6 +28,14 @@ const rows = [
     connectWith: (addresses) => `bootstrap.servers=${addresses.join(",")}`,
     // Kafka creates missing topics by default, and its tutorials rely on that.
     dev: { settings: { autoCreateTopics: "true" }, effect: "missing topics are created for them" },
+  },
+  {
+    name: "amqp",
+    title: "AMQP",
+    usualPort: 5672,
+    featureLevel: AMQP_LEVEL,
+    clientsFindLeaders: false,
+    connectWith: (addresses) => addresses.map((address) => `amqp://${address}`).join(" "),
   },
 ] as const satisfies readonly ListenerRow[];
 

@@ -82,6 +82,18 @@ export const settings = {
       max: 1_800_000,
       doc: "A Kafka consumer with group.protocol=consumer leaves its group after this time without a heartbeat. Classic consumers choose their own.",
     }),
+    "amqp.product": text({
+      default: "Quire",
+      lengthMin: 1,
+      lengthMax: 255,
+      doc: "Product that this broker names to AMQP clients. Some use extensions only with RabbitMQ.",
+    }),
+    "amqp.version": text({
+      default: "4.2.0",
+      lengthMin: 1,
+      lengthMax: 255,
+      doc: "Version that this broker names to AMQP clients, which take it for that of RabbitMQ.",
+    }),
   }),
 
   "tls.certFile": file("PEM file with this broker's certificate. With it, all ports use TLS. The files are reloaded when they change."),

@@ -61,6 +61,11 @@ export class ClientSession {
     this.login = new SessionLogin(guards, { address, security, messages, signal: this.signal, ended, identified });
   }
 
+  /** The client's `host:port`. */
+  get address(): string {
+    return this.#options.address;
+  }
+
   /** Aborted with the reason when the client has gone, its login has ended, or the broker stops. Requests should end their waits then. */
   get signal(): AbortSignal {
     return this.#cancelled.signal;

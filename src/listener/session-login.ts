@@ -1,6 +1,13 @@
 import { QuireError } from "../base/errors.js";
 import { type Credentials, credentialsRefused, type Login, type LoginConnection } from "../security/logins/login.js";
-import { acceptsSecrets, boundedClientId, credentialsToCheck, type LoginMessages, type LoginPolicy } from "../security/logins/login-policy.js";
+import {
+  acceptsSecrets,
+  boundedClientId,
+  credentialsInPassword,
+  credentialsToCheck,
+  type LoginMessages,
+  type LoginPolicy,
+} from "../security/logins/login-policy.js";
 import type { ConnectionSecurity } from "../tls/connection-security.js";
 import { MECHANISMS } from "./sasl/mechanisms.js";
 
@@ -54,6 +61,10 @@ export class SessionLogin {
     return !this.isAdmitted && this.#policy.isRequired && this.#options.security.certificate === undefined;
   }
 
+  get hasCertificate(): boolean {
+    return this.#options.security.certificate !== undefined;
+  }
+
   /** Whether passwords and tokens may travel on this connection. */
   get acceptsSecrets(): boolean {
     return acceptsSecrets(this.#policy, this.#options.security);
@@ -89,6 +100,11 @@ export class SessionLogin {
     identified(login, clientId);
     this.#unwatch?.();
     if (login !== undefined && !this.#isClosed) this.#unwatch = logins.watch(login, this.#options.ended);
+  }
+
+  /** For a protocol whose clients can send only a password: an API token or a JWT may take its place. @throws QuireError like `logIn` */
+  logInWithPassword({ user, password }: { readonly user: string; readonly password: string }, clientId: string): Promise<void> {
+    return this.logIn(credentialsInPassword(user, password), clientId);
   }
 
   /** Returns the audited refusal if the client must not send a secret. A protocol with a handshake thus refuses before the secret travels. */

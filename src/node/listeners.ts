@@ -26,6 +26,7 @@ type CreateListener = (parts: ListenerParts, context: BrokerContext, broker: Bro
 
 const creators: Readonly<Record<ProtocolName, CreateListener>> = {
   kafka: createKafkaListener,
+  amqp: createAmqpListener,
 };
 
 /** The listeners of one broker that are on. */
@@ -73,4 +74,9 @@ async function createKafkaListener(parts: ListenerParts, { config }: BrokerConte
     },
     logBytesOf: (replicaSetId) => replicas.get(replicaSetId)?.log.bytes,
   });
+}
+
+async function createAmqpListener(parts: ListenerParts, { config }: BrokerContext): Promise<Listener> {
+  const { AmqpListener } = await import("../protocols/amqp/amqp-listener.js");
+  return new AmqpListener({ ...parts, settings: config.amqp });
 }

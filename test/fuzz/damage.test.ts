@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MIB } from "../../src/base/limits.js";
+import { amqpTargets } from "./amqp-targets.js";
 import { backupTargets } from "./backup-targets.js";
 import { filterTargets } from "./filter-targets.js";
 import { kafkaBatchTargets } from "./kafka-batch-targets.js";
@@ -40,6 +41,7 @@ for (const target of [
   ...testingTargets,
   ...kafkaTargets,
   ...kafkaBatchTargets,
+  ...amqpTargets,
 ]) {
   test(`${target.name}: damaged bytes are parsed or refused with a known error, in bounded memory`, async () => {
     const valid = await target.valid();

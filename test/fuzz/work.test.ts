@@ -12,6 +12,7 @@ after(() => session.disconnect());
 const { drawFrom, mutate, repeated } = await import("./mutator.js");
 const { seeds } = await import("./seeds.js");
 const { attempt } = await import("./target.js");
+const { amqpTargets } = await import("./amqp-targets.js");
 const { filterTargets } = await import("./filter-targets.js");
 const { kafkaTargets } = await import("./kafka-targets.js");
 const { logTargets } = await import("./log-targets.js");
@@ -29,7 +30,7 @@ async function blocksSinceLastCall(): Promise<number> {
   return ranges.reduce((sum, { count }) => sum + count, 0);
 }
 
-for (const target of [...wireTargets, ...logTargets, ...kafkaTargets, ...filterTargets]) {
+for (const target of [...wireTargets, ...logTargets, ...kafkaTargets, ...filterTargets, ...amqpTargets]) {
   test(`${target.name}: the work is linear in the size of the input`, async () => {
     const valid = await target.valid();
     await blocksSinceLastCall();

@@ -21,12 +21,14 @@ export interface ClusterOptions {
   readonly http?: boolean;
   /** Whether the brokers listen for Kafka clients. Default: false. */
   readonly kafka?: boolean;
+  /** Whether brokers in this process listen for AMQP clients. Default: false. */
+  readonly amqp?: boolean;
 }
 
 /** Flags for a test that sends requests to a leader or a follower, and restarts no broker: a slow machine then causes no election. */
 export const STEADY_LEADERS: readonly string[] = ["--timing-election-timeout-ms", "60s"];
 
-type Addresses = Readonly<Record<"client" | "peer" | "http" | "kafka", string>>;
+type Addresses = Readonly<Record<"client" | "peer" | "http" | "kafka" | "amqp", string>>;
 
 /**
  * Brokers in the test's own process, with real ports on the loopback interface and real folders. They share their compiled code, so they need much less CPU
@@ -74,6 +76,11 @@ export class InProcessCluster implements AsyncDisposable {
     return this.#options.kafka ? this.#addresses.map(({ kafka }) => kafka) : [];
   }
 
+  /** The addresses for AMQP clients, in the order of the node ids. Empty without `amqp`. */
+  get amqpAddresses(): readonly string[] {
+    return this.#options.amqp ? this.#addresses.map(({ amqp }) => amqp) : [];
+  }
+
   /** The founders, then the brokers that joined later. */
   get brokers(): readonly InProcessBroker[] {
     return this.#brokers;
@@ -119,7 +126,7 @@ export class InProcessCluster implements AsyncDisposable {
 
   /** @param clusterFlags the flags with which the broker finds its cluster */
   #add(addresses: Addresses, clusterFlags: readonly string[]): InProcessBroker {
-    const { flags = [], flagsOf, http, kafka } = this.#options;
+    const { flags = [], flagsOf, http, kafka, amqp } = this.#options;
     const nodeId = this.#addresses.push(addresses);
     const broker = new InProcessBroker({
       nodeId,
@@ -128,6 +135,7 @@ export class InProcessCluster implements AsyncDisposable {
         ...["--node-id", String(nodeId), "--data-folder", this.dataFolder(nodeId), ...clusterFlags],
         ...["--listen", addresses.client, "--peer-listen", addresses.peer],
         ...["--http-listen", http ? addresses.http : "off", "--kafka-listen", kafka ? addresses.kafka : "off"],
+        ...(amqp ? ["--amqp-listen", addresses.amqp] : []),
         ...flags,
         ...(flagsOf?.(nodeId) ?? []),
       ],
@@ -138,6 +146,6 @@ export class InProcessCluster implements AsyncDisposable {
 }
 
 async function freeAddresses(): Promise<Addresses> {
-  const [client = "", peer = "", http = "", kafka = ""] = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
-  return { client, peer, http, kafka };
+  const [client = "", peer = "", http = "", kafka = "", amqp = ""] = (await freePorts(5)).map((port) => `127.0.0.1:${port}`);
+  return { client, peer, http, kafka, amqp };
 }

@@ -41,7 +41,7 @@ export const amqpLimits = {
   frameBytes: 128 * KIB,
   frameBytesMin: 4 * KIB,
   heartbeatMs: 60_000,
-  /** The input of a connection that is read while its publishes or channels wait. This much needs no memory from the request budget. */
+  /** The input of a connection that is read while its publishes or channels wait. */
   readAheadBytes: 128 * KIB,
   /** The messages that a connection sends on several channels at once, and has not completed. */
   incompleteBytes: 128 * MIB,

@@ -325,6 +325,16 @@ export const metrics = {
     labels: ["reason", "outcome"],
     help: "AMQP messages that left their queue as dead letters, by reason. The outcome is routed, discarded or kept.",
   },
+  quire_amqp_channels: {
+    type: "gauge",
+    labels: [],
+    help: "Open AMQP channels.",
+  },
+  quire_amqp_blocked_connections: {
+    type: "gauge",
+    labels: [],
+    help: "AMQP connections whose publishes are blocked, by a full disk or a long wait.",
+  },
   quire_feeds: {
     type: "gauge",
     labels: [],

@@ -61,5 +61,12 @@ export const bearerCredentials = (secret: string): Credentials => ({ kind: secre
 export const passwordCredentials = (user: string, password: string): Credentials =>
   idOfToken(password) === undefined ? { kind: "password", user, password } : { kind: "token", secret: password };
 
+/** Three parts in base64url, of which the first two are JSON objects. */
+const JWT = /^ey[\w-]+\.ey[\w-]+\.[\w-]+$/;
+
+/** Like `passwordCredentials`, for protocols that have no other place for a JWT. */
+export const credentialsInPassword = (user: string, password: string): Credentials =>
+  JWT.test(password) ? { kind: "jwt", secret: password } : passwordCredentials(user, password);
+
 /** Ignores an id that no quota can name, because the broker would have to keep it in memory. */
 export const boundedClientId = (id: string): string => (id.length <= accessLimits.clientIdLength ? id : "");

@@ -10,7 +10,7 @@ import { listeners } from "../../../src/config/listeners.js";
 import { makeCertificates } from "../../support/certificates.js";
 import { InProcessCluster, STEADY_LEADERS } from "../../support/in-process-cluster.js";
 import { until, WAIT_MS_MAX } from "../../support/until.js";
-import type { Driver } from "./driver.js";
+import type { Certificate, Driver } from "./driver.js";
 
 export const NODE_IDS = [1, 2, 3] as const;
 
@@ -22,12 +22,14 @@ export class ContractCluster implements AsyncDisposable {
   readonly brokers: InProcessCluster;
   readonly admin: Quire;
   readonly ca: Buffer;
+  readonly adminCertificate: Certificate;
   readonly #folder: string;
 
-  private constructor(parts: { brokers: InProcessCluster; admin: Quire; ca: Buffer; folder: string }) {
+  private constructor(parts: { brokers: InProcessCluster; admin: Quire; ca: Buffer; adminCertificate: Certificate; folder: string }) {
     this.brokers = parts.brokers;
     this.admin = parts.admin;
     this.ca = parts.ca;
+    this.adminCertificate = parts.adminCertificate;
     this.#folder = parts.folder;
   }
 
@@ -46,7 +48,8 @@ export class ContractCluster implements AsyncDisposable {
     try {
       const admin = await brokers.connect({ tls: { caFile, ...user("admin") }, connectTimeoutMs: WAIT_MS_MAX });
       await untilComplete(admin, { brokers: NODE_IDS.length, timeoutMs: WAIT_MS_MAX });
-      return new ContractCluster({ brokers, admin, ca: readFileSync(caFile), folder });
+      const adminCertificate = { cert: readFileSync(user("admin").certFile), key: readFileSync(user("admin").keyFile) };
+      return new ContractCluster({ brokers, admin, ca: readFileSync(caFile), adminCertificate, folder });
     } catch (thrown) {
       await brokers[Symbol.asyncDispose]();
       rmSync(folder, { recursive: true, force: true });

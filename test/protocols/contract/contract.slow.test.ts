@@ -72,7 +72,7 @@ claim("a client with a wrong token is told so, and can neither write nor read", 
   assert.deepEqual(await scene.stored(), []);
 });
 
-claim("a failed login and a denial are in the audit log, without a secret", async (scene) => {
+claim("a failed login and a denial are in the audit log, without a secret", async (scene, { objects }) => {
   const { name: user, credentials } = scene.user;
   const password = "not the password";
   assert.equal(await scene.attempt({ user, password }, (client) => client.write("a")), "unauthenticated");
@@ -84,7 +84,10 @@ claim("a failed login and a denial are in the audit log, without a secret", asyn
 
   await scene.withdrawRules();
   await scene.attempt(credentials, (client) => client.write("a"));
-  for (const operation of ["read", "write"]) await until(() => auditedIn(scene, { event: "denied", user, operation, name: scene.topic }) > 0);
+  for (const operation of ["read", "write"] as const) {
+    const name = objects?.permissionOf(operation, scene.topic).name ?? scene.topic;
+    await until(() => auditedIn(scene, { event: "denied", user, operation, name }) > 0);
+  }
   const log = JSON.stringify(cluster.audited(scene.nodeId));
   assert.ok(!log.includes(password) && !log.includes(credentials.token));
 });

@@ -1,4 +1,5 @@
 /** What the contract suite needs from a protocol. A driver is a minimal client: it neither retries a refusal nor connects again. */
+import type { Permission } from "../../../src/base/access/access.js";
 import type { ProtocolName } from "../../../src/config/listeners.js";
 
 export interface Driver {
@@ -7,8 +8,22 @@ export interface Driver {
   readonly protocol: ProtocolName | "grpc";
   /** If false, the suite connects to a broker that does not lead the topic. */
   readonly needsLeader: boolean;
+  /** Present if clients reach a topic through objects of the protocol. */
+  readonly objects?: ProtocolObjects;
   /** Opens one connection with TLS. Wrong credentials may be refused here, or by the first request. */
   connect(options: ConnectOptions): Promise<Client>;
+}
+
+export interface ProtocolObjects {
+  /** Returns the object on which a user needs the operation, in place of the topic. */
+  permissionOf(operation: "describe" | "write" | "read", topic: string): Pick<Permission, "resource" | "name">;
+  /** Creates them with the administrator's certificate. */
+  create(options: Omit<ConnectOptions, "credentials"> & { readonly certificate: Certificate }): Promise<void>;
+}
+
+export interface Certificate {
+  readonly cert: Buffer;
+  readonly key: Buffer;
 }
 
 export type Credentials = { readonly token: string } | { readonly user: string; readonly password: string };

@@ -1,5 +1,6 @@
+import { amqpDriver } from "./amqp-driver.js";
 import type { Driver } from "./driver.js";
 import { grpcAnyBrokerDriver, grpcCallsDriver, grpcLeaderDriver } from "./grpc-drivers.js";
 import { kafkaDriver } from "./kafka-driver.js";
 
-export const drivers: readonly Driver[] = [grpcCallsDriver, grpcLeaderDriver, grpcAnyBrokerDriver, kafkaDriver];
+export const drivers: readonly Driver[] = [grpcCallsDriver, grpcLeaderDriver, grpcAnyBrokerDriver, kafkaDriver, amqpDriver];

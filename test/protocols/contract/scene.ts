@@ -54,6 +54,7 @@ export class Scene implements AsyncDisposable {
     // The topic comes last, because a broker that serves it has then applied all the rest.
     scene.nodeId = await scene.#createTopic(options.through);
     scene.#address = await cluster.addressOf(scene.nodeId, driver.protocol);
+    await driver.objects?.create({ address: scene.#address, ca: cluster.ca, certificate: cluster.adminCertificate, topic: scene.topic });
     await scene.untilSubscribing(scene.bystander, "done");
     return scene;
   }
@@ -107,14 +108,11 @@ export class Scene implements AsyncDisposable {
   }
 
   #rulesOf(user: string, operations: readonly ("describe" | "write" | "read")[]) {
-    return operations.flatMap((operation) =>
-      (operation === "read" ? (["topic", "group"] as const) : (["topic"] as const)).map((resource) => ({
-        principal: `user:${user}`,
-        operation,
-        resource,
-        name: this.topic,
-      })),
-    );
+    return operations.flatMap((operation) => {
+      const core = (operation === "read" ? (["topic", "group"] as const) : (["topic"] as const)).map((resource) => ({ resource, name: this.topic }));
+      const own = this.#driver.objects?.permissionOf(operation, this.topic);
+      return [...core, ...(own === undefined ? [] : [own])].map((object) => ({ principal: `user:${user}`, operation, ...object }));
+    });
   }
 
   async #createUser(): Promise<User> {

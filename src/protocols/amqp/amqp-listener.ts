@@ -1,0 +1,87 @@
+import { type FieldTable, textField } from "../../base/amqp/field-table.js";
+import type { Listener, ListenerParts, SocketListener } from "../../listener/listener.js";
+import { createParts } from "./channel/create-parts.js";
+import type { AmqpEdge } from "./connection/amqp-edge.js";
+import { Connection } from "./connection/connection.js";
+import { InputBudget } from "./connection/input-memory.js";
+
+const LOGIN_MESSAGES = {
+  credentialsRequired: "this broker requires a login; give the client a user and a password, or a certificate",
+  encryptionRequired: "the client would send its password without TLS; use amqps://, or set auth.allowPlaintext if the network encrypts",
+};
+
+const CAPABILITIES = [
+  "publisher_confirms",
+  "exchange_exchange_bindings",
+  "basic.nack",
+  "consumer_cancel_notify",
+  "connection.blocked",
+  "consumer_priorities",
+  "authentication_failure_close",
+  "per_consumer_qos",
+  "direct_reply_to",
+];
+
+export interface AmqpListenerOptions extends Omit<ListenerParts, "openSession">, Partial<Pick<AmqpEdge, "createParts">> {
+  /** What the broker says about itself. Clients choose features by them. */
+  readonly settings: { readonly product: string; readonly version: string };
+}
+
+/** The server for AMQP clients. */
+export class AmqpListener implements Listener {
+  readonly #listener: SocketListener;
+  readonly #connections = new Set<Connection>();
+
+  constructor(options: AmqpListenerOptions) {
+    const { port, sockets, routing, logger, metrics } = options;
+    const connections = this.#connections;
+    const own = { serverProperties: serverPropertiesOf(options), budget: new InputBudget(sockets.budget), createParts: options.createParts ?? createParts };
+    const edge: AmqpEdge = { routing, logger, metrics, ...own };
+    this.#listener = sockets.serve(port, {
+      messages: LOGIN_MESSAGES,
+      accept(accepted) {
+        const ended = (): void => {
+          connections.delete(connection);
+          accepted.ended();
+        };
+        const connection: Connection = new Connection(edge, { ...accepted, ended });
+        connections.add(connection);
+        return connection;
+      },
+    });
+    metrics.gauge("quire_amqp_channels", (report) =>
+      report(
+        this.#sum(({ channels }) => channels),
+        {},
+      ),
+    );
+    metrics.gauge("quire_amqp_blocked_connections", (report) =>
+      report(
+        this.#sum(({ isBlocked }) => Number(isBlocked)),
+        {},
+      ),
+    );
+  }
+
+  start(): Promise<void> {
+    return this.#listener.start();
+  }
+
+  stop(graceMs: number): Promise<void> {
+    return this.#listener.stop(graceMs);
+  }
+
+  #sum(countOf: (connection: Connection) => number): number {
+    let sum = 0;
+    for (const connection of this.#connections) sum += countOf(connection);
+    return sum;
+  }
+}
+
+const serverPropertiesOf = ({ settings, routing }: AmqpListenerOptions): FieldTable => [
+  ["capabilities", { type: "F", value: CAPABILITIES.map((name) => [name, { type: "t", value: true }]) }],
+  ["cluster_name", textField(routing.view.clusterId)],
+  ["platform", textField("Node.js")],
+  ["product", textField(settings.product)],
+  ["version", textField(settings.version)],
+];

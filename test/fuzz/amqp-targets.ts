@@ -1,0 +1,67 @@
+/** The parsers of AMQP. */
+import type { FieldTable } from "../../src/base/amqp/field-table.js";
+import type { MessageProperties } from "../../src/base/amqp/message.js";
+import { encodeTable, readTable } from "../../src/base/amqp/table-codec.js";
+import { QuireError } from "../../src/base/errors.js";
+import { readBodySize, readProperties } from "../../src/protocols/amqp/codec/content-header.js";
+import { FrameReader } from "../../src/protocols/amqp/codec/frame-reader.js";
+import { FrameType } from "../../src/protocols/amqp/codec/frames.js";
+import { readMethod } from "../../src/protocols/amqp/codec/method-codec.js";
+import { METHODS, type MethodKind } from "../../src/protocols/amqp/codec/methods.js";
+import { AmqpException } from "../../src/protocols/amqp/reply-codes.js";
+import { encoded, methodFrame, methodOf } from "../support/amqp/raw-client.js";
+import type { Target } from "./target.js";
+
+const FLAT: FieldTable = [
+  ...(["b", "B", "s", "u", "I", "i", "f", "d"] as const).map((type) => [type, { type, value: 1 }] as const),
+  ...(["l", "L", "T"] as const).map((type) => [type, { type, value: 1n }] as const),
+  ...(["S", "x"] as const).map((type) => [type, { type, value: Buffer.from("text") }] as const),
+  ["t", { type: "t", value: true }],
+  ["D", { type: "D", value: 15, scale: 1 }],
+  ["V", { type: "V" }],
+];
+const NESTED: FieldTable = [["A", { type: "A", value: [{ type: "F", value: FLAT }, { type: "V" }] }]];
+const PROPERTIES: readonly MessageProperties[] = [{}, { contentType: "text/plain", headers: NESTED, priority: 3, replyTo: "é", timestamp: 1n }];
+
+/** A frame of each method. */
+export const amqpMethods = (channel: number): Buffer[] =>
+  (Object.keys(METHODS) as MethodKind[]).map((kind) => methodFrame(channel, kind, { queue: "jobs", arguments: FLAT, deliveryTag: 1 } as object));
+
+export const amqpPublishes = (channel: number): Buffer[] =>
+  PROPERTIES.map((properties, at) =>
+    encoded((writer) => writer.content(channel, methodOf("basic.publish", { routingKey: "jobs" }), { properties, body: Buffer.alloc(10 + 5_000 * at) }), 4_096),
+  );
+
+const refusing =
+  (parse: (bytes: Buffer) => unknown) =>
+  (bytes: Buffer): unknown => {
+    try {
+      return parse(bytes);
+    } catch (thrown) {
+      throw thrown instanceof AmqpException ? new QuireError("INVALID_FIELD", thrown.message) : thrown;
+    }
+  };
+
+function readFrames(bytes: Buffer): unknown[] {
+  const reader = new FrameReader(4_096);
+  const read: unknown[] = [];
+  reader.add(bytes.subarray(0, bytes.length >> 1));
+  reader.add(bytes.subarray(bytes.length >> 1));
+  for (let frame = reader.next(); frame !== undefined; frame = reader.next()) {
+    const payload = frame.bytes.subarray(frame.start, frame.end);
+    if (frame.type === FrameType.method) read.push(readMethod(payload));
+    if (frame.type === FrameType.header) read.push(readBodySize(payload), readProperties(payload));
+  }
+  return read;
+}
+
+export const amqpTargets: readonly Target[] = [
+  { name: "an AMQP table", valid: () => [FLAT, NESTED].map(encodeTable), parse: (bytes) => readTable(bytes), refusals: ["INVALID_FIELD"] },
+  {
+    name: "an AMQP method",
+    valid: () => amqpMethods(1).map((frame) => frame.subarray(7, -1)),
+    parse: refusing((bytes) => readMethod(bytes)),
+    refusals: ["INVALID_FIELD"],
+  },
+  { name: "AMQP frames", valid: () => [...amqpPublishes(1), Buffer.concat(amqpMethods(1))], parse: refusing(readFrames), refusals: ["INVALID_FIELD"] },
+];
