@@ -124,7 +124,7 @@ export const REASONS = {
   QUOTA_EXCEEDED: row("RESOURCE_EXHAUSTED", "wait", "limit bytes group members"),
   DISK_FULL: row("RESOURCE_EXHAUSTED", "wait", "topic partition brokers"),
   /** An AMQP queue has reached its length limit, or a temporary one its memory. */
-  QUEUE_FULL: row("RESOURCE_EXHAUSTED", "wait", "vhost name limit"),
+  QUEUE_FULL: row("RESOURCE_EXHAUSTED", "wait", "vhost name limit positions"),
   TOO_MANY_STREAMS: row("RESOURCE_EXHAUSTED", "wait", "limit streams"),
   /** The send buffer of the client is full, and the record was not sent. */
   BUFFER_FULL: row("RESOURCE_EXHAUSTED", "wait"),

@@ -71,7 +71,9 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
     const last = this.#jobs.get(queue);
     const isValid = last !== undefined && nowMs - last.atMs < AGE_MS_MAX && last.report.partitions.every((partition) => queue.dispatchers.has(partition));
     const jobs = isValid ? last.report : undefined;
-    const { waiting = 0, delayed = 0, running = 0, retrying = 0, dead = 0, oldestWaitingMs = 0, heldKeys = 0, fullPartitions = 0 } = jobs ?? {};
+    const { waiting = 0, delayed = 0, running = 0, retrying = 0, oldestWaitingMs = 0, heldKeys = 0, fullPartitions = 0 } = jobs ?? {};
+    // The unwritten dead letters of an AMQP queue are only on their way to its exchange.
+    const dead = (jobs?.dead ?? 0) - (queue.info.amqp === undefined ? 0 : (jobs?.unwrittenDeadLetters ?? 0));
     const unusedSinceMs = led.reduce((first, { state }) => Math.min(first, state.unusedSinceMs || first), Number.POSITIVE_INFINITY);
     const report: QueueGroupReport = {
       ...{ id: queue.info.id, partitions: jobs?.partitions.length ?? 0 },

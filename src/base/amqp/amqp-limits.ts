@@ -34,6 +34,8 @@ export const amqpLimits = {
   requeuedBytes: 64 * MIB,
   /** The nesting of tables and arrays. It bounds the recursion of the parser. */
   tableDepth: 100,
+  /** The dead letters of a stored queue that wait for their targets. Further expired or dropped messages stay in the log until there is room. */
+  dyingMessages: 20_000,
   /** The body of a message. RabbitMQ has the same default. */
   bodyBytes: 16 * MIB,
   /** What the broker offers to a connection. RabbitMQ has the same defaults. */

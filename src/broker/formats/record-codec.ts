@@ -22,6 +22,7 @@ export interface RecordCursor {
   readonly keyStart: number;
   readonly keyEnd: number;
   readonly valueStart: number;
+  readonly valueEnd: number;
   readonly timestampDeltaMs: number;
   /** The size of the record without its tag and length. */
   readonly bytes: number;

@@ -170,7 +170,8 @@ export class LocalQueue implements DispatcherOwner {
       if (dispatcher.backlog > 0) this.#ready.add(dispatcher);
     }
     if (this.info.amqp === undefined) this.#deliver();
-    else this.#deliverInTurns();
+    const isCut = this.info.amqp !== undefined && !this.#deliverInTurns();
+    for (const dispatcher of woken) dispatcher.offered(isCut);
     const highest = highestOf(this.priorities);
     this.#tellWaiting(highest);
     if (highest >= 0) this.#callWaiters();
@@ -191,8 +192,8 @@ export class LocalQueue implements DispatcherOwner {
     }
   }
 
-  /** Deals the jobs of an AMQP queue to its consumers: one at a time, unless the queue is busy. */
-  #deliverInTurns(): void {
+  /** Deals the jobs of an AMQP queue to its consumers: one at a time, unless the queue is busy. Returns false if another round must follow. */
+  #deliverInTurns(): boolean {
     const nowMs = this.#services.clock.monotonicMs();
     const isReady = (taker: Taker): boolean => this.#isReady(taker, nowMs);
     this.#workerShare.advance(nowMs);
@@ -203,7 +204,10 @@ export class LocalQueue implements DispatcherOwner {
       while (turns !== undefined && dispatcher.available > 0) {
         const taker = turns.next(isReady);
         if (taker === undefined) break;
-        if (budget <= 0) return this.#schedule();
+        if (budget <= 0) {
+          this.#schedule();
+          return false;
+        }
         const { size } = turns;
         if (size === 1 || this.#workerShare.isBusy) share = Math.max(share, this.#workerShare.of(dispatcher.available, size));
         const draft = new LeaseDraft();
@@ -216,6 +220,7 @@ export class LocalQueue implements DispatcherOwner {
         if (this.#ready.delete(dispatcher)) this.#ready.add(dispatcher);
       }
     }
+    return true;
   }
 
   /** A worker that has stopped renewing would only lose the jobs. */

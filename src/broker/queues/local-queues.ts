@@ -9,6 +9,7 @@ import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
 import type { ViewChange } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../storage/log.js";
+import type { ProduceRequest } from "../data-plane-port.js";
 import type { Deadlines } from "../partition/deadlines.js";
 import { PartitionState } from "../partition/partition-state.js";
 import type { TrafficCounters } from "../partition/partition-traffic.js";
@@ -20,6 +21,7 @@ import type { JobIntake } from "./leader/job-intake.js";
 import { QueuePartition, type QueuePartitionOwner } from "./leader/queue-partition.js";
 import { LimitLender } from "./limit-lender.js";
 import { LocalQueue } from "./local-queue.js";
+import { checksBatches, type Reservation } from "./message-limits/length-admission.js";
 import { type QueueOptions, type QueueServices, queueTime } from "./queue-services.js";
 import { queuesModule } from "./queues-module.js";
 import type { Demand, HeldSchedule, Loan } from "./queues-port.js";
@@ -123,6 +125,12 @@ export class LocalQueues implements QueuePartitionOwner {
     throw ready ? queuesNotEnabled(featureLevel) : new QuireError("NOT_READY", "this broker is catching up with the cluster metadata", { retryAfterMs: 100 });
   }
 
+  /** Applies the length limit of an AMQP queue to a new batch. @throws QuireError QUEUE_FULL, and as `dispatcher` */
+  reserve(request: ProduceRequest): Reservation | undefined {
+    const info = this.#options.queues().groupsOf(request.topic).find(checksBatches);
+    return info && this.dispatcher(info.id, request.partition).limits?.admit(request);
+  }
+
   /** Lets the steps that wait in a partition share the sync of a batch that was just proposed. */
   batchProposed(replica: Replica): void {
     if (this.#led.size > 0) this.#led.get(replica)?.writer.batchProposed();
@@ -134,7 +142,8 @@ export class LocalQueues implements QueuePartitionOwner {
     if (!this.#uses(replica)) return offset(end);
     const partition = this.#partitionOf(replica);
     await partition.releaseAbandoned(Math.max(end, replica.logStartOffset));
-    return offset(await carryForward(partition, expired));
+    const isQueue = this.view.groupsOf(partition.topic).some(({ amqp }) => amqp?.ownsTopic === true);
+    return offset(await carryForward(partition, expired, isQueue));
   }
 
   /** Lets a pass of compaction remove the records before `end` that queue groups no longer need, and free the segments with carried records. */

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import type { Clock, ClusterTime, Logger, Random } from "../../base/ports.js";
+import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../base/ports.js";
 import type { QueuesView } from "../../cluster/queue-info.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -20,6 +20,7 @@ export interface QueueOptions {
   readonly time: ClusterTime;
   readonly random: Random;
   readonly logger: Logger;
+  readonly metrics: Metrics;
 }
 
 /** What the queue groups of one broker share. */

@@ -1,4 +1,6 @@
 /** The requests that queue groups answer, and what they need from the rest of the cluster. Requests and answers are plain data, so JSON can carry them. */
+import type { DeathReason } from "../../base/amqp/death-reason.js";
+import type { ServedQueue } from "../../base/amqp/topology.js";
 import type { QuireError } from "../../base/errors.js";
 import type { PrioritySet } from "../../base/queues/priority-share.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
@@ -195,7 +197,17 @@ export interface Loan {
   readonly starts: number;
 }
 
+/** A dead letter of an AMQP queue. */
+export interface ExchangeLetter {
+  readonly record: DecodedRecord;
+  readonly reason: DeathReason;
+  /** Collects the targets that have confirmed the letter, which get no copy from a further attempt. */
+  readonly reached: Set<object>;
+}
+
 export interface QueueCluster {
+  /** Publishes dead letters to the exchange of their queue, in order. Returns the refusals of those that some target has not confirmed, by position. */
+  routeDeadLetters(queue: ServedQueue, letters: readonly ExchangeLetter[]): Promise<ReadonlyMap<number, QuireError>>;
   /** Appends records to the dead-letter topic of a group, and creates the topic if it is missing. */
   writeDeadLetters(group: QueueGroupInfo, partition: number, records: readonly Omit<DecodedRecord, "timestampDeltaMs">[]): Promise<void>;
   /** Deletes the AMQP queue of a group, because nobody has used it for the time of `x-expires`. */

@@ -1,5 +1,6 @@
 import { toQuireError } from "../../base/errors.js";
 import type { Offset } from "../../base/ids.js";
+import { KIB } from "../../base/limits.js";
 import type { Clock, ClusterTime, Logger, Moment, Timer } from "../../base/ports.js";
 import { hasRetention } from "../../base/topics/cleanup.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";
@@ -10,6 +11,8 @@ import { findState } from "../partition/partition-state.js";
 import { QueueState } from "../queues/state/queue-state.js";
 import { readableOffset } from "../readable-range.js";
 import { expiredThrough, type Retention } from "./retention.js";
+
+const EMPTY_LOG_BYTES_MAX = 64 * KIB;
 
 export interface RetentionJobOptions {
   readonly replicas: () => Iterable<Replica>;
@@ -113,7 +116,14 @@ function isHeldByCarriedRecords(replica: Replica, expired: readonly SegmentInfo[
 
 /** Only complete segments expire, and only an entry completes one. Without this check, a partition that gets no more entries would keep its last records. */
 function isHeadOverdue(replica: Replica, { retentionMs }: Retention, now: Moment): boolean {
-  return retentionMs > 0 && replica.log.isHeadOld(now) && hasRecordsInHead(replica);
+  return retentionMs > 0 && replica.log.isHeadOld(now) && (hasRecordsInHead(replica) || isEmptiedQueue(replica));
+}
+
+/** Whether the log of an AMQP queue is large although no record is left. Its acknowledgements and carried records need one more entry to be deleted. */
+function isEmptiedQueue(replica: Replica): boolean {
+  const { log, logStartOffset } = replica;
+  const state = log.bytes > EMPTY_LOG_BYTES_MAX && logStartOffset === log.endOffset ? findState(replica, QueueState) : undefined;
+  return state?.pieces.length === 0 && [...state.groups.values()].some(({ amqp }) => amqp !== undefined);
 }
 
 const hasRecordsInHead = ({ log, logStartOffset }: Replica): boolean => log.endOffset > Math.max(logStartOffset, log.segments().at(-1)?.endOffset ?? 0);

@@ -25,6 +25,7 @@ import type { RefusedBatches } from "../producers/refused-batches.js";
 import { type Admission, type PendingBatch, SequenceCheck } from "../producers/sequence-check.js";
 import type { IndexedBatch, JobIntake } from "../queues/leader/job-intake.js";
 import type { LocalQueues } from "../queues/local-queues.js";
+import type { Reservation } from "../queues/message-limits/length-admission.js";
 import { checkTransactional } from "../transactions/check-transactional.js";
 import type { LocalTransactions } from "../transactions/local-transactions.js";
 import type { AdmittedTransaction } from "../transactions/transactions-port.js";
@@ -38,7 +39,7 @@ export interface ProduceOptions extends ConfirmOptions {
   readonly clock: Clock;
   readonly traffic: TrafficCounters;
   readonly leaderships: ModuleLeaderships;
-  readonly queues: Pick<LocalQueues, "hasGroups" | "intake" | "batchProposed">;
+  readonly queues: Pick<LocalQueues, "hasGroups" | "intake" | "reserve" | "batchProposed">;
   readonly transactions: Pick<LocalTransactions, "participant">;
   readonly refusedBatches: RefusedBatches;
   readonly records: Pick<RecordCodec, "cursor">;
@@ -66,6 +67,8 @@ interface Admitted {
   readonly intake: JobIntake | undefined;
   /** Undefined unless the batch is new and has options for queue groups. */
   readonly indexed: IndexedBatch | undefined;
+  /** Undefined unless the batch is new, and its topic is an AMQP queue with a length limit. */
+  readonly reservation: Reservation | undefined;
   readonly merger: BatchMerger;
   /** Whether the batch may wait for others, to share an entry with them. */
   readonly mayWait: boolean;
@@ -193,12 +196,12 @@ function admit(options: ProduceOptions, request: ProduceRequest, transaction: Ad
   const sequences = batch.producerId === 0 ? undefined : options.leaderships.of(replica, SequenceCheck);
   const admission = sequences === undefined ? ({ kind: "next" } as const) : admissionOf(options, request, { sequences, batch, firstEpoch });
   const intake = request.jobs && options.queues.intake(replica);
-  if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined, merger, mayWait };
+  if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined, reservation: undefined, merger, mayWait };
   if (compactionOf(topic.settings) !== undefined) checkCompacted(options, request);
   checkPriority(options, request);
   const indexed = request.jobs && intake?.index(request.batch, request.jobs);
   checkRoom(options, request, bytes, replica);
-  return { replica, batch, sequences, admission, intake, indexed, merger, mayWait };
+  return { replica, batch, sequences, admission, intake, indexed, reservation: options.queues.reserve(request), merger, mayWait };
 }
 
 /** Like `checkKeys`, but refuses with NOT_READY until the view is ready, because the topic may no longer be compacted. */
@@ -290,12 +293,13 @@ class PendingProduce implements Expiring {
     this.#slot = options.deadlines.add(this, request.timeoutMs);
   }
 
-  propose({ replica, batch, sequences, indexed, merger, mayWait }: Admitted): void {
+  propose({ replica, batch, sequences, indexed, reservation, merger, mayWait }: Admitted): void {
     const { isTransactional, acks } = this.#request;
     const { body, kafka } = this.#request.batch;
     const bodyFormat = kafka && BodyFormat.kafkaBatch;
     const proposal = { kind: EntryKind.records, batch, recordIndex: indexed?.recordIndex, isTransactional, bodyFormat, body };
     const begun = sequences?.begin(batch);
+    reservation?.proposed();
     const { clock, onCommitted, traffic } = this.#options;
     const admittedMs = clock.monotonicMs();
     const settle = (outcome: Committed | Error): void => {
@@ -308,6 +312,7 @@ class PendingProduce implements Expiring {
         traffic.written(replica.replicaSetId, batch.recordCount, bytes);
       }
       indexed?.settled();
+      reservation?.settled(outcome instanceof Error ? undefined : outcome.baseOffset);
       this.#settle(outcome instanceof Error ? outcome : withDuplicates(outcome, indexed?.duplicates));
     };
     const waits = (isWaiting: boolean): void => {

@@ -13,6 +13,7 @@ import type { PlainRecord } from "../append.js";
 import type { Routing } from "../routing.js";
 import { write } from "../streams/write.js";
 import { NO_REFUSALS, type Published, type Refusals } from "./amqp-queue.js";
+import { tryDeadLetters } from "./dead-letters/send-dead-letters.js";
 import { topicCall } from "./own-call.js";
 
 /** The size up to which messages share a write. The writer joins writes again, so larger ones would gain little. */
@@ -38,7 +39,7 @@ export async function publishToTopic(
   await Promise.all(
     splitRecords(records, bytesMax).map(async ({ first, part }) => {
       try {
-        for (const { positions, outcome } of await write(routing, queue.topic, part, writing)) {
+        for (const { positions, outcome } of await write(routing, queue.topic, part, writing, { mayOverflow: true })) {
           if (outcome instanceof QuireError) for (const position of positions) refuse(first + position, outcome);
         }
       } catch (thrown) {
@@ -47,7 +48,16 @@ export async function publishToTopic(
       }
     }),
   );
+  if (refusals.size > 0 && queue.rules.overflow === "reject-publish-dlx") await deadLetterOverflow(routing, queue, messages, refusals);
   return refusals;
+}
+
+/** A message keeps its QUEUE_FULL only if its dead letter is confirmed, because the source of a dead letter then stops sending it. */
+async function deadLetterOverflow(routing: Routing, queue: StoredQueueInfo, messages: readonly Published[], refusals: Map<number, QuireError>): Promise<void> {
+  const positions = [...messages.keys()].filter((position) => refusals.get(position)?.reason === "QUEUE_FULL");
+  const letters = positions.map((position) => ({ message: (messages[position] as Published).message, reason: "maxlen" as const }));
+  const failures = await tryDeadLetters(routing, queue, queue.rules, letters).catch((thrown) => new Map(positions.map((_, at) => [at, toQuireError(thrown)])));
+  for (const [at, error] of failures) refusals.set(positions[at] as number, error);
 }
 
 export function recordsFor({ view }: Routing, queue: StoredQueueInfo, messages: readonly Published[]): PlainRecord[] {

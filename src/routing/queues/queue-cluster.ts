@@ -1,3 +1,4 @@
+import { messageOfRecord } from "../../base/amqp/message-record.js";
 import { countdown, ownCall } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { plainHeader } from "../../base/records/record-batch.js";
@@ -5,6 +6,7 @@ import type { RecordCodec } from "../../broker/formats/record-codec.js";
 import { LOAN_MS } from "../../broker/queues/limit-borrower.js";
 import type { QueueCluster } from "../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
+import { tryDeadLetters } from "../amqp/dead-letters/send-dead-letters.js";
 import { ownSessionCall } from "../amqp/own-call.js";
 import { append, type PlainRecord } from "../append.js";
 import type { Routing } from "../routing.js";
@@ -29,6 +31,10 @@ export const queueCluster = (routing: Routing, codec: RecordCodec): QueueCluster
     const queue = routing.view.amqp.queuesOfTopic(topic).find(({ group }) => group === id);
     const call = { ...ownSessionCall(), remainingMs: countdown(routing.clock, WRITE_MS) };
     if (queue !== undefined) await routing.amqp.topology.deleteQueue(queue, { ifUnused: false, ifEmpty: false, id: queue.id }, { call, connection: undefined });
+  },
+  routeDeadLetters(queue, letters) {
+    const dying = letters.map(({ record, reason, reached }) => ({ message: messageOfRecord(record, queue.name), reason, reached }));
+    return tryDeadLetters(routing, queue, queue.rules, dying);
   },
   borrow: (group, demands) => askController(routing, { kind: "borrow", group, demands }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
 });

@@ -22,6 +22,8 @@ export interface WriteOptions {
   readonly partition?: number | undefined;
   /** Refuses the records if an earlier write of the chain has failed. All writes of a chain must have the same signal. */
   readonly chain?: WriteChain | undefined;
+  /** Whether the records that exceed the length of an AMQP queue form a part of their own, with QUEUE_FULL. By default, the others are refused with them. */
+  readonly mayOverflow?: boolean | undefined;
 }
 
 /** The records of a write that belong to one partition, and their common outcome. */
@@ -40,6 +42,7 @@ interface Write {
   readonly call: SessionCall;
   readonly partition: number | undefined;
   readonly link: ChainLink | undefined;
+  readonly mayOverflow: boolean | undefined;
   readonly resolve: (parts: readonly WrittenPart[]) => void;
 }
 
@@ -57,7 +60,7 @@ export function write(
   topic: string,
   records: readonly PlainRecord[],
   call: SessionCall,
-  { partition, chain }: WriteOptions = {},
+  { partition, chain, mayOverflow }: WriteOptions = {},
 ): Promise<readonly WrittenPart[]> {
   return new Promise((resolve, reject) => {
     const link = chain?.next();
@@ -65,7 +68,7 @@ export function write(
       link?.fail();
       reject(toQuireError(thrown));
     };
-    routing.writer.lines.run(call.signal, () => runSteps({ routing, topic, records, call, partition, link, resolve }, 0), refuse);
+    routing.writer.lines.run(call.signal, () => runSteps({ routing, topic, records, call, partition, link, mayOverflow, resolve }, 0), refuse);
   });
 }
 
@@ -129,14 +132,24 @@ function enqueue(write: Write): Promise<void> | undefined {
   const written: WrittenPart[] = new Array(parts.length);
   let open = parts.length;
   let release = (): void => {};
-  const added = parts.map(({ partition, positions }, at) =>
-    (queues[at] as WriteQueue).add(encoded[at] as EncodedPart, { link, timeoutMs }, (outcome) => {
-      written[at] = { partition, positions, outcome };
-      if (--open > 0) return;
-      resolve(written);
-      release();
-    }),
-  );
+  const added = parts.map(({ partition, positions: given }, at) => {
+    let positions = given;
+    const onOverflow = (places: readonly number[], outcome: QuireError): void => {
+      const refused = new Set(places);
+      written.push({ partition, positions: positions.filter((_, place) => refused.has(place)), outcome });
+      positions = positions.filter((_, place) => !refused.has(place));
+    };
+    return (queues[at] as WriteQueue).add(
+      encoded[at] as EncodedPart,
+      { link, timeoutMs, onOverflow: write.mayOverflow ? onOverflow : undefined },
+      (outcome) => {
+        written[at] = { partition, positions, outcome };
+        if (--open > 0) return;
+        resolve(written);
+        release();
+      },
+    );
+  });
   if (!isFull) return undefined;
   const answered = new Promise<void>((done) => (release = done));
   // Waiting bounds the memory only while the session lasts. A client could otherwise leave one write behind with each of any number of streams.

@@ -1,3 +1,4 @@
+import { describeObject } from "../../base/amqp/amqp-refusals.js";
 import { QUEUE_BEHIND_MS } from "../../base/queues/job-states.js";
 import { formatDuration, plural } from "../../base/text/format.js";
 import type { QueueProgress } from "../queue-progress.js";
@@ -50,7 +51,8 @@ function abandoned({ info, title, words, unusedSinceMs }: Subject, { now }: Find
 }
 
 function noWorker({ info, title, words, waiting, workers, oldestWaitingMs, donePerSecond = 0 }: Subject, { seen }: Findings): Finding | undefined {
-  if (waiting === 0 || workers > 0 || donePerSecond > 0) return undefined;
+  // A backlog without consumers is an ordinary use of an AMQP queue, for example for delays.
+  if (info.amqp?.ownsTopic === true || waiting === 0 || workers > 0 || donePerSecond > 0) return undefined;
   const sinceMs = seen.lasting(`queue ${info.id} has no worker`, NO_WORKER_MS);
   if (sinceMs === undefined) return undefined;
   return {
@@ -64,6 +66,14 @@ function noWorker({ info, title, words, waiting, workers, oldestWaitingMs, doneP
 function full({ info, title, words, fullPartitions }: Subject, { seen }: Findings): Finding | undefined {
   const sinceMs = fullPartitions > 0 ? seen.lasting(`queue ${info.id} is full`, RESUME_MS) : undefined;
   if (sinceMs === undefined) return undefined;
+  if (info.amqp?.rules.deadLetterExchange !== undefined) {
+    return {
+      kind: "QUEUE_FULL",
+      summary: `The dead letters of ${describeObject("queue", info.amqp)} wait, because a target of exchange '${info.amqp.rules.deadLetterExchange}' refuses them`,
+      remedy: "Consume from that target, or raise its length limit; the broker's log names it",
+      sinceMs,
+    };
+  }
   return {
     kind: "QUEUE_FULL",
     summary: `${title} begins no new jobs in ${plural(fullPartitions, "partition")}, because too many jobs have failed or run there`,

@@ -62,17 +62,22 @@ async function awaitMarkers({ partition, state }: Dispatcher): Promise<void> {
 
 /** Waits for the messages that are on their way back into the queue, or out of it. */
 async function catchUp(dispatcher: Dispatcher): Promise<void> {
-  await dispatcher.leases.returned();
+  const { leases, limits, partition } = dispatcher;
+  const { clock, deadlines } = partition.services;
+  const endMs = clock.monotonicMs() + amqpLimits.getWaitMs;
+  const late = (): QuireError => notReady(dispatcher, "is still looking for expired messages");
+  await leases.returned();
+  while (limits?.isBehind === true) await deadlines.within<void>(endMs - clock.monotonicMs(), late, (resolve) => limits.whenCaughtUp(resolve));
   checkOpen(dispatcher);
 }
 
-async function countReady({ partition, state, leases, counter }: Dispatcher): Promise<number> {
+async function countReady({ partition, state, leases, counter, limits }: Dispatcher): Promise<number> {
   // Without marks no message is delayed, and the count needs no read.
   const waiting =
     partition.state.marks.offsets.size === 0
       ? state.countUnfinished(0, partition.replica.highWatermark) - state.leased.size - state.tried.dying
       : (await counter.count()).waiting;
-  return Math.max(0, waiting - leases.granting.size);
+  return Math.max(0, waiting - leases.granting.size - (limits?.leaving ?? 0));
 }
 
 /** The message travels on the worker's stream like any other, beyond its credit. */

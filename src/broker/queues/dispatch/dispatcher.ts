@@ -4,6 +4,7 @@ import { type PrioritySet, PriorityShare, STRICT_PRIORITIES } from "../../../bas
 import { readableOffset } from "../../readable-range.js";
 import { Consumers } from "../consumers/consumers.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
+import { MessageLimits } from "../message-limits/message-limits.js";
 import type { Taker } from "../queues-port.js";
 import type { Finish, GroupState } from "../state/group-state.js";
 import type { GroupObserver } from "../state/group-steps.js";
@@ -59,6 +60,7 @@ export class Dispatcher implements GroupObserver {
   readonly filter: JobFilter;
   /** Present if the group serves an AMQP queue. */
   readonly consumers: Consumers | undefined;
+  readonly limits: MessageLimits | undefined;
   readonly allowance: Allowance = { running: 0, starts: 0, returnedStarts: 0 };
   /** Each partition has its own. With a common one, the turns of the lower priorities could always fall to the same partition. */
   readonly #share: typeof STRICT_PRIORITIES;
@@ -66,7 +68,7 @@ export class Dispatcher implements GroupObserver {
   readonly #events: JobEvents;
   readonly #unfit: UnfitJobs;
   readonly #keyReader: KeyReader;
-  readonly #deadLetters: DeadLetterWriter;
+  readonly #deadLetters: DeadLetterWriter | undefined;
   /** Undefined if they must be built again. */
   #queue: { readonly lanes: JobLanes; readonly finder: JobFinder } | undefined;
   #lookUntilMs: number;
@@ -88,10 +90,11 @@ export class Dispatcher implements GroupObserver {
     this.#events = new JobEvents(partition, this.#loader.excerpts, group.watchers, this.filter);
     this.#unfit = new UnfitJobs(partition, group, state, () => this.wake());
     this.#keyReader = new KeyReader({ partition, state, loader: this.#loader, unfit: this.#unfit, wake: () => this.wake() });
-    this.#deadLetters = new DeadLetterWriter(partition, group, state, this.#loader.excerpts);
     this.leases = new GroupLeases({ partition, group, state, events: this.#events, granted: (refused) => this.#granted(refused), wake: () => this.wake() });
     this.counter = new JobCounter(partition, state, this.filter);
     this.consumers = state.amqp && new Consumers(this, state.amqp);
+    this.limits = group.info.amqp && new MessageLimits(this, this.#loader, group.info.amqp);
+    this.#deadLetters = this.limits === undefined ? new DeadLetterWriter(partition, group, state, this.#loader.excerpts) : undefined;
     this.#share = state.amqp === undefined ? new PriorityShare() : STRICT_PRIORITIES;
     this.#lookUntilMs = partition.services.clock.monotonicMs() + FIRST_LOOK_MS;
     partition.state.observers.set(group.info.id, this);
@@ -108,9 +111,9 @@ export class Dispatcher implements GroupObserver {
     return (this.state.isFull ? this.#queue?.lanes.triedPriorities : this.#queue?.lanes.priorities) ?? 0;
   }
 
-  /** Whether a limit of the partition keeps new jobs from beginning. */
+  /** Whether a limit of the partition keeps new jobs from beginning, or the dead letters of an AMQP queue from leaving. */
   get isFull(): boolean {
-    return this.state.isFull || this.leases.running >= queueLimits.leasedPerPartition;
+    return this.state.isFull || this.leases.running >= queueLimits.leasedPerPartition || this.limits?.letters.isBlocked === true;
   }
 
   get isClosed(): boolean {
@@ -125,14 +128,13 @@ export class Dispatcher implements GroupObserver {
   /** Whether `tick` has nothing to do until the partition changes. Only AMQP queues rest, because they come in thousands. */
   get mayRest(): boolean {
     if (this.consumers === undefined || this.state.tried.dying > 0 || this.group.info.settings.filter !== undefined) return false;
-    const canExpire = this.group.info.amqp?.rules.messageTtlMs !== undefined || (this.#queue?.finder.unmarkedExpiries.length ?? 0) > 0;
-    const hasTimes = canExpire || (this.#queue?.lanes.nextDueMs ?? 0) < Number.POSITIVE_INFINITY;
+    const hasTimes = (this.#queue?.lanes.nextDueMs ?? 0) < Number.POSITIVE_INFINITY;
     return !hasTimes || this.state.nextUnfinished(0) >= this.partition.replica.highWatermark;
   }
 
   /** The number of jobs that can be handed out now. */
   get available(): number {
-    if (this.consumers !== undefined && (this.consumers.isAwaiting || this.leases.isReturning || this.#mayOvertake)) return 0;
+    if (this.consumers !== undefined && (this.consumers.isAwaiting || this.leases.isReturning || this.limits?.isReading || this.#mayOvertake)) return 0;
     if (this.#loader.isLoadingNext || this.partition.writer.isStalled || this.#unfit.isFull || this.leases.hasLateResults) return 0;
     const { concurrencyMax, rateMax } = this.group.info.settings;
     const runningMax = concurrencyMax > 0 ? this.allowance.running : queueLimits.leasedPerPartition;
@@ -159,6 +161,7 @@ export class Dispatcher implements GroupObserver {
     this.#hasFoundAll = false;
     this.consumers?.advanced();
     if (this.filter.update()) this.#queue = undefined;
+    if (this.limits?.update() === true) this.#queue = undefined;
     this.filter.advance();
     this.#events.appended();
     // Lanes are built only when every lease is applied, because the held keys follow from the replicated state.
@@ -170,6 +173,7 @@ export class Dispatcher implements GroupObserver {
     const loaded = this.#loader.take("ahead");
     const isHeldUp = this.#unfit.isFull || this.state.isFull;
     const next = isHeldUp ? (lanes.admitDue(nowMs, DROPPED_MAX) ? "done" : "again") : finder.advance(nowMs, loaded);
+    this.limits?.advance(nowMs, next);
     this.#keyReader.advance(lanes);
     this.#unfit.flush();
     this.#hasFoundAll = next === "done" && !isHeldUp && !this.filter.isBehind;
@@ -182,12 +186,21 @@ export class Dispatcher implements GroupObserver {
     else services.clock.calendar.wakeAt(Math.min(lanes.nextDueMs, finder.farFirstMs), this.#wakeWhenDue);
   }
 
+  /** Must be called after the deliveries of each round with a call to `advance`. `isCut` says that they continue in the next round. */
+  offered(isCut: boolean): void {
+    if (this.limits === undefined || this.#isClosed) return;
+    const isHeldUp = isCut || this.#loader.isLoadingNext || this.leases.isReturning;
+    this.limits.offered(!isHeldUp || this.backlog === 0);
+    if (isCut) this.wake();
+  }
+
   /** Adds up to `countMax` jobs of the priority whose turn it is to a draft. Returns how many. */
   pick(draft: LeaseDraft, countMax: number): number {
     const { priorities } = this;
     const priority = this.#share.choose(priorities);
     const lanes = this.#queue?.lanes;
     const nowMs = this.partition.services.nowMs();
+    if (this.limits?.expire(nowMs) === false) return 0;
     const before = draft.offsets.length;
     const limit = before + Math.min(countMax, this.available, this.#share.run(priorities));
     for (let dropped = 0; lanes !== undefined && draft.offsets.length < limit && !draft.isFull && dropped < DROPPED_MAX; ) {
@@ -232,7 +245,8 @@ export class Dispatcher implements GroupObserver {
     this.#keyReader.tick();
     this.filter.tick();
     this.#loader.tick(this.group.info.settings.paused ? undefined : this.#queue?.lanes, nowMs);
-    if (expiresByItself(this.partition.replica, this.group.info.settings)) this.#expire(nowMs);
+    if (this.limits !== undefined) this.limits.tick();
+    else if (expiresByItself(this.partition.replica, this.group.info.settings)) this.#expire(nowMs);
     // Jobs that were finished without running stay in the lanes until they are taken, which needs a worker.
     const unfinished = this.state.countUnfinished(0, this.partition.replica.highWatermark);
     if ((this.#queue?.lanes.slots.size ?? 0) > 2 * unfinished + DROPPED_MAX) this.cleared();
@@ -248,7 +262,8 @@ export class Dispatcher implements GroupObserver {
     this.#loader.close();
     this.leases.close();
     this.consumers?.close();
-    this.#deadLetters.close();
+    this.limits?.close();
+    this.#deadLetters?.close();
     this.partition.state.observers.delete(this.group.info.id);
     this.group.removed(this);
   }
@@ -260,6 +275,7 @@ export class Dispatcher implements GroupObserver {
 
   finished(offset: number, how: Finish, job: TriedJob | undefined): void {
     if (this.leases.progress.size > 0) this.leases.progress.delete(offset);
+    this.limits?.finished(offset);
     // The job may have kept a limit from being free.
     if (job !== undefined || this.backlog > 0) this.wake();
     if (!this.#events.isWatched || how === "discarded" || how === "skipped") return;
@@ -272,7 +288,8 @@ export class Dispatcher implements GroupObserver {
     const { attempts: attempt, error, dueMs, deadReason } = job;
     if (why === "failed" || why === "lost") this.#events.add(why, offset, { attempt, error: why === "failed" ? error : "" });
     if (why === "released") this.allowance.returnedStarts += 1;
-    if (deadReason !== undefined) return this.#deadLetters.add(offset);
+    this.limits?.returned(offset, deadReason !== undefined);
+    if (deadReason !== undefined) return this.#deadLetters?.add(offset);
     this.counter.noteWaiting(job);
     this.#events.add("waiting", offset, { attempt, dueMs });
     if (this.#queue !== undefined) addTried(this.#queue.lanes, offset, job);
@@ -295,6 +312,7 @@ export class Dispatcher implements GroupObserver {
   }
 
   cleared(): void {
+    this.limits?.cleared();
     this.#queue = undefined;
     this.wake();
   }
@@ -320,7 +338,8 @@ export class Dispatcher implements GroupObserver {
     for (const [offset, job] of state.tried.all) if (job.holdsKey) lanes.keys.hold(job.key, offset);
     const waiting = [...state.tried.all].filter(([offset]) => state.isWaiting(offset)).sort(([a], [b]) => a - b);
     for (const [offset, job] of waiting) addTried(lanes, offset, job);
-    return { lanes, finder: new JobFinder(this.partition, state, lanes, this.#unfit, this.#keyReader, this.filter) };
+    this.limits?.build();
+    return { lanes, finder: new JobFinder(this.partition, state, lanes, this.#unfit, this.#keyReader, this.filter, this.limits) };
   }
 
   #consider(draft: LeaseDraft, lanes: JobLanes, slot: number, nowMs: number): "added" | "dropped" | "unread" | "alone" {
@@ -328,7 +347,7 @@ export class Dispatcher implements GroupObserver {
     const { slots } = lanes;
     const offset = slots.offsets[slot] as number;
     const job = state.tried.get(offset);
-    if (!state.isWaiting(offset) || leases.granting.has(offset) || this.#unfit.has(offset)) return "dropped";
+    if (!state.isWaiting(offset) || leases.granting.has(offset) || this.#unfit.has(offset) || this.limits?.isLeaving(offset)) return "dropped";
     // A dead letter that was retried must wait for its key in its new place, even if a slot from its former life is left.
     if (job !== undefined && job.key !== 0 && !job.holdsKey && (slots.keys[slot] === 0 || !lanes.isTried(slot))) return "dropped";
     if (job !== undefined && job.dueMs > nowMs) {
@@ -342,7 +361,7 @@ export class Dispatcher implements GroupObserver {
       return "unread";
     }
     const at = batch.positionOf(offset);
-    const expiresMs = job?.mayExpire === false ? 0 : (batch.job(at)?.expiresMs ?? 0);
+    const expiresMs = job?.mayExpire === false || this.limits !== undefined ? 0 : (batch.job(at)?.expiresMs ?? 0);
     if (this.#isUnfit(offset, batch.problem(at), expiresMs !== 0 && expiresMs <= nowMs)) return "dropped";
     if (job !== undefined && this.consumers === undefined && isSuspect(job, this.group.info.settings)) {
       if (draft.offsets.length > 0 || draft.hasCompany) return "alone";
@@ -352,6 +371,7 @@ export class Dispatcher implements GroupObserver {
     const attempts = job?.attempts || (this.consumers?.horizon.firstDelivery(draft, offset, priority, (batch.job(at)?.dueMs ?? 0) !== 0) ?? 0);
     draft.add(batch, offset, priority, slots.keys[slot] as number, attempts, expiresMs);
     leases.granting.add(offset);
+    this.limits?.picked(offset);
     // The record is at hand now. The next job of the key would cost a read.
     if (lanes.keys.lacksFingerprint(slot)) lanes.keys.identify(offset, this.#keyReader.fingerprintOf(batch, at), slots.keys[slot]);
     return "added";

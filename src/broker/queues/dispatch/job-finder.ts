@@ -28,6 +28,11 @@ export interface Unfit {
   unreadable(offset: number, problem: string): void;
 }
 
+/** Learns the times of each found job: that of its acceptance or its due time, and that of its expiry or 0. */
+export interface JobTimes {
+  found(offset: number, readyMs: number, expiresMs: number, isMarked: boolean): void;
+}
+
 /** What `advance` needs to continue: nothing, another call, or the batch with this offset. */
 export type Advance = "done" | "again" | number;
 
@@ -42,6 +47,7 @@ export class JobFinder {
   readonly #unfit: Unfit;
   readonly #keys: KeyReader;
   readonly #filter: JobFilter;
+  readonly #times: JobTimes | undefined;
   /** The offsets before which all marked and all other records were examined. */
   #marksNext = 0;
   #plainNext = 0;
@@ -54,13 +60,14 @@ export class JobFinder {
    */
   #isReplaying: boolean;
 
-  constructor(partition: LedQueuePartition, group: GroupState, lanes: JobLanes, unfit: Unfit, keys: KeyReader, filter: JobFilter) {
+  constructor(partition: LedQueuePartition, group: GroupState, lanes: JobLanes, unfit: Unfit, keys: KeyReader, filter: JobFilter, times?: JobTimes) {
     this.#partition = partition;
     this.#group = group;
     this.#lanes = lanes;
     this.#unfit = unfit;
     this.#keys = keys;
     this.#filter = filter;
+    this.#times = times;
     this.#isReplaying = group.isOrdered;
   }
 
@@ -201,6 +208,7 @@ export class JobFinder {
 
   /** Without order, marked jobs do not wait for room. They take none either, because a steady flow of them would keep all other jobs out. */
   #addMarked(mark: Mark, dueMs: number): void {
+    this.#times?.found(mark.offset, mark.timeMs, mark.expiresMs, true);
     this.#add(mark, dueMs, !this.#group.isOrdered);
   }
 
@@ -220,7 +228,8 @@ export class JobFinder {
       const at = batch.positionOf(offset);
       if (at < 0 || !this.#replayUntil(Math.min(batch.acceptedMs(at), nowMs))) break;
       const job = batch.job(at);
-      if (job !== undefined && job.expiresMs !== 0) expiring.push({ ...NO_MARK, offset, expiresMs: job.expiresMs });
+      if (this.#times !== undefined) this.#times.found(offset, job?.dueMs || batch.acceptedMs(at), job?.expiresMs ?? 0, false);
+      else if (job !== undefined && job.expiresMs !== 0) expiring.push({ ...NO_MARK, offset, expiresMs: job.expiresMs });
       const problem = batch.problem(at);
       if (job?.isDuplicate === true) this.#unfit.duplicate(offset);
       else if (problem !== undefined) this.#unfit.unreadable(offset, problem);

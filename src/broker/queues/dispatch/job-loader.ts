@@ -8,8 +8,8 @@ import type { JobLanes } from "./job-lanes.js";
 
 const READ_RETRY_MS = 500;
 
-/** What a read is for: the group's filter, the look-ahead, or the next job. */
-type Purpose = "filter" | "ahead" | "next";
+/** What a read is for: the group's filter, the look-ahead, the next job, or the limits of an AMQP queue. */
+type Purpose = "filter" | "ahead" | "next" | "limits";
 
 /** Provides the records for one dispatcher. It has at most one read in flight for each purpose, and calls `wake` after each. */
 export class JobLoader {
@@ -18,9 +18,9 @@ export class JobLoader {
   readonly #group: GroupState;
   readonly #wake: () => void;
   readonly #dueReader: DueReader;
-  readonly #loading = { filter: false, ahead: false, next: false };
+  readonly #loading = { filter: false, ahead: false, next: false, limits: false };
   /** The batches that were just read, until their first use. Two batches that do not fit into the cache together could otherwise evict each other for ever. */
-  readonly #loaded: Record<Purpose, JobBatch | undefined> = { filter: undefined, ahead: undefined, next: undefined };
+  readonly #loaded: Record<Purpose, JobBatch | undefined> = { filter: undefined, ahead: undefined, next: undefined, limits: undefined };
   #isClosed = false;
 
   constructor(partition: LedQueuePartition, group: GroupState, wake: () => void) {
@@ -41,7 +41,7 @@ export class JobLoader {
   }
 
   /** Returns the batch that was read for a purpose since the last call. */
-  take(purpose: "filter" | "ahead"): JobBatch | undefined {
+  take(purpose: Exclude<Purpose, "next">): JobBatch | undefined {
     const batch = this.#loaded[purpose];
     this.#loaded[purpose] = undefined;
     return batch;

@@ -20,17 +20,19 @@ const SEGMENT_BYTES_MIN = ENTRY_BYTES;
 /**
  * Carries the needed records of as many expired segments as is worthwhile. Returns the offset before which the log may then be trimmed.
  *
+ * @param isQueue whether an AMQP queue owns the topic. Its segments expire within a minute, so its backlog is carried only if that frees much space. A copy
+ * would otherwise be the usual fate of a message, and would hide it from the readers of the topic.
  * @throws QuireError UNSUPPORTED if this broker lacks the compression of a needed record
  */
-export async function carryForward(partition: LedQueuePartition, expired: readonly SegmentInfo[]): Promise<number> {
+export async function carryForward(partition: LedQueuePartition, expired: readonly SegmentInfo[], isQueue = false): Promise<number> {
   const { replica, state } = partition;
   const start = replica.logStartOffset;
   const end = expired.at(-1)?.endOffset ?? start;
   // Carried records that are too many to copy stay expired for months, and each check would examine all their marks.
   // The sweeper removes the marks of finished jobs, but without groups only this sweep removes due ones.
-  if (end <= start && state.groups.size > 0 && lastWorthwhile(partition, expired) === undefined) return start;
+  if ((end <= start || isQueue) && state.groups.size > 0 && lastWorthwhile(partition, expired, isQueue) === undefined) return start;
   await sweepMarks(partition, end);
-  const last = lastWorthwhile(partition, expired);
+  const last = lastWorthwhile(partition, expired, isQueue);
   if (last === undefined) return start;
   const ranges = piecesThrough(partition, last.last.index);
   // This range comes first: while it cannot be carried, each attempt would otherwise copy the pieces again.
@@ -73,7 +75,7 @@ async function sweepMarks(partition: LedQueuePartition, end: number): Promise<vo
   }
 }
 
-function lastWorthwhile(partition: LedQueuePartition, expired: readonly SegmentInfo[]): SegmentInfo | undefined {
+function lastWorthwhile(partition: LedQueuePartition, expired: readonly SegmentInfo[], isQueue: boolean): SegmentInfo | undefined {
   const { replica, state } = partition;
   const first = state.firstNeededOffset(replica.logStartOffset);
   let worthwhile: SegmentInfo | undefined;
@@ -86,7 +88,8 @@ function lastWorthwhile(partition: LedQueuePartition, expired: readonly SegmentI
     const recordBytes = segment.bytes / Math.max(1, segment.endOffset - previous.offset);
     copiedBytes += countNeeded(partition, Math.max(first, previous.offset), segment.endOffset) * recordBytes;
     deletedBytes += Math.max(segment.bytes, SEGMENT_BYTES_MIN);
-    if (copiedBytes <= Math.max(CHEAP_BYTES, deletedBytes / 2)) worthwhile = segment;
+    const queueBytesMax = deletedBytes < CHEAP_BYTES ? 0 : deletedBytes / 2;
+    if (copiedBytes <= (isQueue ? queueBytesMax : Math.max(CHEAP_BYTES, deletedBytes / 2))) worthwhile = segment;
     previous = { offset: segment.endOffset, index: segment.last.index };
   }
   return worthwhile;

@@ -77,7 +77,7 @@ export class GroupSteps {
         this.#each(step.offsets, (offset) => this.#isWaiting(offset) && this.#return(offset, "condemned", { deadReason: step.reason, error: step.error }));
         break;
       case "bury":
-        this.#each(step.offsets, (offset) => this.#bury(offset, step.holdsKeys));
+        this.#each(step.offsets, (offset) => this.#bury(offset, step));
         this.#group.dead.shorten();
         break;
       case "revive":
@@ -261,9 +261,10 @@ export class GroupSteps {
     this.#context.observer?.leaseEnded(lease);
   }
 
-  #bury(offset: number, holdsKeys: boolean): boolean {
+  #bury(offset: number, { holdsKeys, forgets }: Extract<GroupStep, { kind: "bury" }>): boolean {
     const job = this.#group.tried.get(offset);
     if (job?.deadReason === undefined) return false;
+    if (forgets === true) return this.#finish(offset, "deadLettered");
     const { attempts, deadReason: reason, error } = job;
     const heldKey = holdsKeys && job.holdsKey && reason !== "expired" ? job.key : 0;
     this.#group.dead.add(offset, { attempts, reason, error, timeMs: this.#context.timeMs, heldKey });

@@ -100,12 +100,12 @@ export type GroupStep =
   | GrantStep
   | SettleStep
   | FilterStep
-  /** Finishes waiting jobs without running them. */
-  | (JobsStep<"skip"> & { readonly why: "duplicate" | "expired" })
+  /** Finishes waiting jobs without running them. `discarded` exists from feature level 9 on. */
+  | (JobsStep<"skip"> & { readonly why: "duplicate" | "expired" | "discarded" })
   /** Makes waiting jobs dead letters. */
   | (JobsStep<"condemn"> & { readonly reason: DeadReason; readonly error: string })
-  /** Finishes dead letters that their topic has acknowledged. */
-  | (JobsStep<"bury"> & { readonly holdsKeys: boolean })
+  /** Finishes dead letters that their topic has acknowledged. With `forgets`, from feature level 9 on, the group does not list them. */
+  | (JobsStep<"bury"> & { readonly holdsKeys: boolean; readonly forgets?: boolean })
   /** Lets dead letters wait again. */
   | (JobsStep<"revive"> & { readonly priorities: readonly number[]; readonly keys: readonly number[] })
   /** Removes dead letters from the list. */

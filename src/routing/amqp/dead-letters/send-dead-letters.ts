@@ -1,14 +1,17 @@
 import type { DeathReason } from "../../../base/amqp/death-reason.js";
+import { fieldOf, integerOf } from "../../../base/amqp/field-table.js";
 import type { AmqpMessage } from "../../../base/amqp/message.js";
-import { delayMsOf } from "../../../base/amqp/message-delay.js";
 import type { AmqpName, QueueRules } from "../../../base/amqp/topology.js";
+import { countdown, ownCall } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
+import { queueLimits } from "../../../base/limits.js";
 import type { SessionCall } from "../../../security/session-call.js";
 import type { Routing } from "../../routing.js";
-import type { AmqpQueue, Published } from "../amqp-queue.js";
+import type { AmqpQueue, Published, Refusals } from "../amqp-queue.js";
 import { ownSessionCall } from "../own-call.js";
-import type { TopologyView } from "../topology-port.js";
 import { deadLetterOf, queuesOfCycle } from "./dead-letter-of.js";
+
+const CATCH_UP_MS = 10_000;
 
 export interface DyingMessage {
   readonly message: AmqpMessage;
@@ -17,12 +20,10 @@ export interface DyingMessage {
   readonly reached?: Set<object>;
 }
 
-export type DeadLetterRouting = Pick<Routing, "time" | "metrics"> & {
-  readonly amqp: { readonly topology: Pick<TopologyView, "catchUp" | "exchange" | "route"> };
-};
-
 interface Copy extends Published {
   readonly letter: DyingMessage;
+  /** The position of the letter in the call. */
+  readonly position: number;
 }
 
 /**
@@ -31,59 +32,56 @@ interface Copy extends Published {
  *
  * @throws QuireError NOT_READY, or the first refusal of a target, after all targets have answered
  */
-export async function sendDeadLetters(routing: DeadLetterRouting, queue: AmqpName, rules: QueueRules, letters: readonly DyingMessage[]): Promise<void> {
+export async function sendDeadLetters(routing: Routing, queue: AmqpName, rules: QueueRules, letters: readonly DyingMessage[]): Promise<void> {
   const [refusal] = (await tryDeadLetters(routing, queue, rules, letters)).values();
   if (refusal !== undefined) throw refusal;
 }
 
-/** Like `sendDeadLetters`, but returns a refusal for each letter that some target has not confirmed. @throws QuireError NOT_READY */
-export async function tryDeadLetters(
-  routing: DeadLetterRouting,
-  queue: AmqpName,
-  rules: QueueRules,
-  letters: readonly DyingMessage[],
-): Promise<ReadonlyMap<DyingMessage, QuireError>> {
-  const call = ownSessionCall();
-  const behind = rules.deadLetterExchange === undefined ? undefined : routing.amqp.topology.catchUp(call);
+/** Like `sendDeadLetters`, but returns the refusals of the letters that some target has not confirmed. @throws QuireError NOT_READY */
+export async function tryDeadLetters(routing: Routing, queue: AmqpName, rules: QueueRules, letters: readonly DyingMessage[]): Promise<Refusals> {
+  const behind = rules.deadLetterExchange === undefined ? undefined : routing.amqp.topology.catchUp(ownCall(countdown(routing.clock, CATCH_UP_MS)));
   if (behind !== undefined) await behind;
   const { copies, routed } = routeLetters(routing, queue, rules, letters);
-  const refusals = new Map<DyingMessage, QuireError>();
+  const refusals = new Map<number, QuireError>();
+  const call = ownSessionCall();
   await Promise.all([...copies].map(([target, own]) => publishCopies(target, own, call, refusals)));
-  for (const letter of letters) {
-    const outcome = routed.has(letter) ? "routed" : "discarded";
-    if (!refusals.has(letter)) routing.metrics.counter("quire_amqp_dead_letters_total", { reason: letter.reason, outcome }).add();
+  for (const [position, { reason }] of letters.entries()) {
+    const outcome = routed.has(position) ? "routed" : "discarded";
+    if (!refusals.has(position)) routing.metrics.counter("quire_amqp_dead_letters_total", { reason, outcome }).add();
   }
   return refusals;
 }
 
-function routeLetters({ amqp, time }: DeadLetterRouting, { vhost, name }: AmqpName, rules: QueueRules, letters: readonly DyingMessage[]) {
+function routeLetters({ amqp, time }: Routing, { vhost, name }: AmqpName, rules: QueueRules, letters: readonly DyingMessage[]) {
   const copies = new Map<AmqpQueue, Copy[]>();
-  const routed = new Set<DyingMessage>();
+  const routed = new Set<number>();
   const exchange = rules.deadLetterExchange === undefined ? undefined : amqp.topology.exchange({ vhost, name: rules.deadLetterExchange });
   if (exchange === undefined) return { copies, routed };
   const death = { queue: name, timeMs: time.now().latestMs, exchange: exchange.name, routingKey: rules.deadLetterRoutingKey };
-  for (const letter of letters) {
+  for (const [position, letter] of letters.entries()) {
     const message = deadLetterOf(letter.message, { ...death, reason: letter.reason });
     const cycle = queuesOfCycle(message);
     const { queues, delayed } = amqp.topology.route(exchange, message);
     for (const target of queues) {
       if (cycle.has(target.spec.name)) continue;
-      routed.add(letter);
+      routed.add(position);
       if (letter.reached?.has(target) === true) continue;
       const own = copies.get(target) ?? [];
       copies.set(target, own);
-      own.push({ letter, message, delayMs: delayed.has(target) ? delayMsOf(message) : 0 });
+      own.push({ letter, position, message, delayMs: delayed.has(target) ? delayMsOf(message) : 0 });
     }
   }
   return { copies, routed };
 }
 
-async function publishCopies(target: AmqpQueue, copies: readonly Copy[], call: SessionCall, refusals: Map<DyingMessage, QuireError>): Promise<void> {
+const delayMsOf = ({ properties }: AmqpMessage): number => Math.min(Math.max(0, integerOf(fieldOf(properties.headers, "x-delay")) ?? 0), queueLimits.delayMs);
+
+async function publishCopies(target: AmqpQueue, copies: readonly Copy[], call: SessionCall, refusals: Map<number, QuireError>): Promise<void> {
   const refused = await target.publish(copies, call);
-  copies.forEach(({ letter }, position) => {
-    const error = refused.get(position);
+  copies.forEach(({ letter, position }, at) => {
+    const error = refused.get(at);
     if (error === undefined || hasPassedOn(target, error)) letter.reached?.add(target);
-    else refusals.set(letter, error);
+    else refusals.set(position, error);
   });
 }
 

@@ -53,6 +53,14 @@ function joinBatches(batches: readonly PlainBatch[]): PlainBatch {
   return Object.assign(batch, { body });
 }
 
+/** Returns a part with the records at some of its positions, which must rise. */
+export function keptRecords({ batch, jobs = [] }: EncodedPart, positions: readonly number[]): EncodedPart {
+  const records = decodeRecords(batch);
+  for (const { position, options } of jobs) records[position] = { ...(records[position] as PlainRecord), job: options };
+  const kept = positions.map((position) => records[position] as PlainRecord);
+  return encodedPart(encodeRecords(kept, 0), kept);
+}
+
 function decodeRecords({ body, baseTimestampMs }: PlainBatch): PlainRecord[] {
   const records: PlainRecord[] = [];
   for (const cursor = new RecordsCursor(body); cursor.next(); ) {

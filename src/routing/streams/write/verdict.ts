@@ -28,8 +28,8 @@ export interface FailedAttempt {
 
 /** The partition has forgotten the producer, or somebody else has written with its id. */
 const OF_SEQUENCES: ReadonlySet<Reason> = new Set(["OUT_OF_ORDER_SEQUENCE", "DUPLICATE_SEQUENCE", "PRODUCER_FENCED"]);
-/** The leader has other limits or newer settings than this broker, or the partition has no room for more delayed jobs or job ids. */
-const OF_RECORDS: ReadonlySet<Reason> = new Set(["RECORD_TOO_LARGE", "BATCH_TOO_LARGE", "INVALID_FIELD", "QUOTA_EXCEEDED"]);
+/** The leader has other limits or newer settings than this broker, or the partition has no room for more delayed jobs, job ids or messages. */
+const OF_RECORDS: ReadonlySet<Reason> = new Set(["RECORD_TOO_LARGE", "BATCH_TOO_LARGE", "INVALID_FIELD", "QUOTA_EXCEEDED", "QUEUE_FULL"]);
 
 export function verdictOn({ error, isInDoubt, isShared, isLocal }: FailedAttempt): Verdict {
   const cause = causeOf(error, isLocal);

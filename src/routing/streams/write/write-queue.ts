@@ -1,3 +1,4 @@
+import { overflowOf } from "../../../base/amqp/overflow.js";
 import { InvariantError, unreachable } from "../../../base/assert.js";
 import { QuireError, toQuireError } from "../../../base/errors.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
@@ -9,7 +10,7 @@ import type { Deadlines, Slot } from "../../../broker/partition/deadlines.js";
 import type { BrokerInfo, PartitionLeader, TopicPartition } from "../../../cluster/view.js";
 import type { WrittenRecords } from "../../append.js";
 import { otherBroker } from "../../remote-broker.js";
-import { divideResult, type EncodedPart, joinParts } from "./shared-batch.js";
+import { divideResult, type EncodedPart, joinParts, keptRecords } from "./shared-batch.js";
 import { verdictOn } from "./verdict.js";
 import { type ChainLink, earlierWriteFailed } from "./write-chain.js";
 import type { ProducerEpoch, WriteProducer } from "./write-producer.js";
@@ -27,8 +28,14 @@ export interface QueueServices extends WriterOptions {
 
 type Outcome = WrittenRecords | QuireError;
 
-interface Part extends EncodedPart {
+export interface PartTerms {
   readonly link: ChainLink | undefined;
+  readonly timeoutMs: number;
+  /** If present, the records that exceed the length of an AMQP queue leave the part, and the others are written. Gets their positions in the part as it is then. */
+  readonly onOverflow?: ((positions: readonly number[], error: QuireError) => void) | undefined;
+}
+
+interface Part extends EncodedPart, Omit<PartTerms, "timeoutMs"> {
   readonly done: (outcome: Outcome) => void;
   slot: Slot | undefined;
   /** Whether the part belongs to the queue's batch. */
@@ -106,13 +113,9 @@ export class WriteQueue {
   }
 
   /** Calls `done` once, and later. */
-  add(
-    { batch, jobs, bytes }: EncodedPart,
-    { link, timeoutMs }: { readonly link: ChainLink | undefined; readonly timeoutMs: number },
-    done: Part["done"],
-  ): Part {
+  add({ batch, jobs, bytes }: EncodedPart, { link, timeoutMs, onOverflow }: PartTerms, done: Part["done"]): Part {
     const expire = (): void => this.#settle(part, part.isSent ? this.#unknown() : this.#notWritten(timeoutMs));
-    const part: Part = { batch, jobs, bytes, link, done, slot: undefined, isSent: false, expire };
+    const part: Part = { batch, jobs, bytes, link, onOverflow, done, slot: undefined, isSent: false, expire };
     part.slot = this.#services.deadlines.add(part, timeoutMs);
     this.#parts.add(part);
     this.#count(bytes + PART_BYTES);
@@ -226,6 +229,8 @@ export class WriteQueue {
 
   #failed(batch: Batch, error: QuireError, isLocal: boolean): void {
     const { parts, isInDoubt, request } = batch;
+    const overflow = isInDoubt ? undefined : overflowOf(error, request.batch.recordCount);
+    if (overflow !== undefined) return this.#removeOverflow(parts, overflow, error);
     const verdict = verdictOn({ error, isInDoubt, isShared: parts.length > 1, isLocal });
     if (error.reason === "PRODUCER_FENCED") {
       this.#services.producer.retire(request.batch.producerId);
@@ -255,6 +260,23 @@ export class WriteQueue {
       default:
         return unreachable(verdict);
     }
+  }
+
+  /** The remaining records keep their places at the head of the queue. */
+  #removeOverflow(parts: readonly Part[], overflow: Uint8Array, error: QuireError): void {
+    let first = 0;
+    for (const part of parts) {
+      const flags = overflow.subarray(first, (first += part.batch.recordCount));
+      if (!flags.includes(1) || !this.#parts.has(part)) continue;
+      if (part.onOverflow === undefined || !flags.includes(0)) this.#settle(part, error);
+      else {
+        const positionsOf = (flag: number): number[] => [...flags.keys()].filter((position) => flags[position] === flag);
+        const { batch, jobs } = keptRecords(part, positionsOf(0));
+        Object.assign(part, { batch, jobs });
+        part.onOverflow(positionsOf(1), error);
+      }
+    }
+    this.#endBatch();
   }
 
   /** The batch may still reach the log. If the next one had the same sequence, the partition could take it for a repetition and drop its records. */

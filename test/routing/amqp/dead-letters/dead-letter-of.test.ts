@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { DeathReason } from "../../../../src/base/amqp/death-reason.js";
+import type { AmqpMessage } from "../../../../src/base/amqp/message.js";
+import { messageOfRecord, recordOfMessage } from "../../../../src/base/amqp/message-record.js";
+import { jsonOfTable, tableOfJson } from "../../../../src/base/amqp/table-json.js";
+import { deadLetterOf, queuesOfCycle } from "../../../../src/routing/amqp/dead-letters/dead-letter-of.js";
+
+const MESSAGE: AmqpMessage = {
+  exchange: "in",
+  routingKey: "key",
+  properties: { expiration: "100", headers: tableOfJson({ CC: ["copy"] }) },
+  body: Buffer.from("body"),
+};
+
+/** Each dead letter passes through a stored queue. */
+const die = (message: AmqpMessage, queue: string, reason: DeathReason, routingKey?: string): AmqpMessage =>
+  messageOfRecord(recordOfMessage(deadLetterOf(message, { queue, reason, timeMs: 7_500, exchange: "dlx", routingKey })), "");
+
+const headersOf = ({ properties }: AmqpMessage) => jsonOfTable(properties.headers ?? []);
+
+test("a dead letter has one entry for each queue and reason, newest first", () => {
+  const letter = die(die(die(MESSAGE, "a", "expired"), "b", "rejected", "other"), "a", "expired");
+  assert.deepEqual([letter.exchange, letter.routingKey, letter.properties.expiration], ["dlx", "other", undefined]);
+  assert.deepEqual(headersOf(letter), {
+    "x-death": [
+      { count: 2, queue: "a", reason: "expired", time: 7, exchange: "in", "routing-keys": ["key", "copy"], "original-expiration": "100" },
+      { count: 1, queue: "b", reason: "rejected", time: 7, exchange: "dlx", "routing-keys": ["key", "copy"] },
+    ],
+    ...{ "x-first-death-exchange": "in", "x-first-death-queue": "a", "x-first-death-reason": "expired" },
+    ...{ "x-last-death-exchange": "dlx", "x-last-death-queue": "a", "x-last-death-reason": "expired" },
+  });
+});
+
+test("a cycle consists of the deaths since the last rejection", () => {
+  assert.deepEqual([...queuesOfCycle(die(die(die(die(MESSAGE, "a", "expired"), "b", "rejected"), "c", "maxlen"), "d", "expired"))], ["d", "c"]);
+  assert.deepEqual([...queuesOfCycle(die(MESSAGE, "a", "rejected"))], []);
+});
+
+test("the deaths in the headers of a published message do not count", () => {
+  const { properties } = die(MESSAGE, "a", "expired");
+  const letter = die({ ...MESSAGE, properties }, "b", "expired");
+  assert.deepEqual([[...queuesOfCycle(letter)], headersOf(letter)["x-first-death-queue"]], [["b"], "b"]);
+});
