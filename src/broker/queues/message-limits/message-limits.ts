@@ -43,8 +43,8 @@ export class MessageLimits implements JobTimes {
   #ready: ReadyMessages | undefined;
   #sizes: BodySizes | undefined;
   #loaded: JobBatch | undefined;
-  /** The time and the readable offset at the last `advance`, and whether its search may have missed expired messages. */
-  #round = { nowMs: 0, end: 0, isSearching: true };
+  /** The time and the readable offset at the last `advance`, whether its search has ended, and whether it may have missed expired messages. */
+  #round = { nowMs: 0, end: 0, hasFoundAll: false, isSearching: true };
   #offeredEnd = -1;
   /** The time of acceptance of the newest unmarked message that the search has found. Later ones outlive it. */
   #foundMs = 0;
@@ -127,7 +127,7 @@ export class MessageLimits implements JobTimes {
     const { partition } = this.#parts;
     const ttlMs = this.#queue.rules.messageTtlMs ?? Number.POSITIVE_INFINITY;
     const isSearching = search === "again" || (search !== "done" && this.#foundMs + ttlMs <= nowMs);
-    this.#round = { nowMs, end: readableOffset(partition.replica), isSearching };
+    this.#round = { nowMs, end: readableOffset(partition.replica), hasFoundAll: search === "done", isSearching };
     if (this.#isPaused) return;
     this.#loaded = this.#loader.take("limits");
     const unreadTime = this.#readTimes();
@@ -164,7 +164,7 @@ export class MessageLimits implements JobTimes {
 
   /** Decides whether a batch fits. @throws QuireError QUEUE_FULL, NOT_READY, CORRUPT_BATCH */
   admit(request: ProduceRequest): Reservation | undefined {
-    const { partition, group, consumers } = this.#parts;
+    const { partition } = this.#parts;
     const nowMs = partition.services.nowMs();
     this.update();
     this.expire(nowMs);
@@ -176,7 +176,7 @@ export class MessageLimits implements JobTimes {
     ready.measure(SLICE, this.#readSize);
     const isEstimate = ready.unsized.size > 0;
     const bytes = isEstimate ? Math.max(ready.bytes, partition.replica.log.bytes) : ready.bytes;
-    const wanted = group.takers.reduce((sum, taker) => sum + (consumers?.turns.mayTake(taker) === true ? Math.max(0, taker.room) : 0), 0);
+    const wanted = this.#wanted;
     return this.#admission.admit(request, this.#queue, { count: ready.offsets.size, bytes, end: ready.end, isEstimate, wanted }, this.#sizes);
   }
 
@@ -224,6 +224,12 @@ export class MessageLimits implements JobTimes {
     return this.#parts.group.info.settings.paused;
   }
 
+  /** The number of messages that the consumers would take now. */
+  get #wanted(): number {
+    const { group, consumers } = this.#parts;
+    return group.takers.reduce((sum, taker) => sum + (consumers?.turns.mayTake(taker) === true ? Math.max(0, taker.room) : 0), 0);
+  }
+
   get #nextMs(): number {
     return Math.min(this.#expiry?.nextMs ?? Number.POSITIVE_INFINITY, this.#ready?.nextMs ?? Number.POSITIVE_INFINITY);
   }
@@ -242,8 +248,9 @@ export class MessageLimits implements JobTimes {
     this.#removals.add(offset, reason);
   }
 
-  /** Returns whether the queue is within its limits. */
+  /** Returns false if another round must drop more. Waits for a search whose messages a consumer would take. */
   #dropHead(): boolean {
+    if (!this.#isOverflowing || (!this.#round.hasFoundAll && this.#wanted > 0)) return true;
     for (let left = SLICE; left > 0 && this.#ready !== undefined && this.#isOverflowing; left--) this.#remove(this.#ready.offsets.next(0), "maxlen");
     return !this.#isOverflowing;
   }

@@ -46,7 +46,7 @@ export class Removals {
     for (const reason of REASONS) {
       const unproposed = this.#unproposed[reason];
       while (unproposed.size > 0 && this.#proposed + dying < amqpLimits.dyingMessages) {
-        const offsets = unproposed.list(0, queueLimits.jobsAtOnce);
+        const offsets = unproposed.list(0, Math.min(queueLimits.jobsAtOnce, amqpLimits.dyingMessages - this.#proposed - dying));
         unproposed.delete(0, (offsets.at(-1) as number) + 1);
         this.#write(offsets, reason);
       }

@@ -68,7 +68,10 @@ export async function amqpGroup(rules: Partial<QueueRules>) {
     ...{ workerId: "consumer", description: "", leaseMs: 40_000_000, room: 0 },
     ...{ revoke() {}, remind() {}, waiting() {}, end() {} },
     reserve: (jobs) => void (consumer.room -= jobs),
-    deliver: (lease) => void leases.push(lease),
+    deliver(lease) {
+      consumer.room -= lease.offsets.length;
+      leases.push(lease);
+    },
   };
   dataPlane.queues.queue(GROUP).attach(consumer);
   const bodiesOf = ({ records, offsets }: LeaseDelivery): string[] => {
