@@ -1,6 +1,6 @@
 const CAPACITY_MIN = 16;
 
-/** Offsets by time: a binary heap with 16 bytes for each. */
+/** Offsets by time: a binary heap with 16 bytes for each. Offsets with the same time leave it in rising order. */
 export class TimeHeap {
   /** A time and its offset follow each other. */
   #pairs = new Float64Array(0);
@@ -18,7 +18,7 @@ export class TimeHeap {
   push(timeMs: number, offset: number): void {
     if (2 * this.#size === this.#pairs.length) this.#resize(Math.max(CAPACITY_MIN, Math.ceil(this.#size * 1.5)));
     let at = this.#size++;
-    for (let parent = (at - 1) >> 1; at > 0 && timeMs < this.#timeAt(parent); parent = (at - 1) >> 1) {
+    for (let parent = (at - 1) >> 1; at > 0 && this.#isBefore(timeMs, offset, parent); parent = (at - 1) >> 1) {
       this.#put(at, this.#timeAt(parent), this.#offsetAt(parent));
       at = parent;
     }
@@ -46,12 +46,16 @@ export class TimeHeap {
   #sink(from: number, timeMs: number, offset: number): void {
     let at = from;
     for (let child = 2 * at + 1; child < this.#size; child = 2 * at + 1) {
-      if (child + 1 < this.#size && this.#timeAt(child + 1) < this.#timeAt(child)) child += 1;
-      if (timeMs <= this.#timeAt(child)) break;
+      if (child + 1 < this.#size && this.#isBefore(this.#timeAt(child + 1), this.#offsetAt(child + 1), child)) child += 1;
+      if (this.#isBefore(timeMs, offset, child)) break;
       this.#put(at, this.#timeAt(child), this.#offsetAt(child));
       at = child;
     }
     this.#put(at, timeMs, offset);
+  }
+
+  #isBefore(timeMs: number, offset: number, other: number): boolean {
+    return timeMs < this.#timeAt(other) || (timeMs === this.#timeAt(other) && offset < this.#offsetAt(other));
   }
 
   #timeAt(at: number): number {

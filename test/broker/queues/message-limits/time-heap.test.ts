@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TimeHeap } from "../../../../src/broker/queues/message-limits/time-heap.js";
 
-test("offsets leave the heap by time, also after some were removed", () => {
-  const timeOf = (offset: number): number => (offset * 389) % 1_000;
+test("offsets leave the heap by time and then by offset, also after some were removed", () => {
+  const timeOf = (offset: number): number => (offset * 389) % 100;
   const offsets = Array.from({ length: 1_000 }, (_, offset) => offset);
   const isKept = (offset: number): boolean => offset % 3 !== 0;
   const heap = new TimeHeap();
