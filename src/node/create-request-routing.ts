@@ -45,7 +45,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics 
       clock,
       time: disk.time,
       random,
-      metrics,
+      brokerMetrics: metrics,
     },
     {
       connect: (broker, context) => new GrpcRemoteBroker(calls, broker, context),

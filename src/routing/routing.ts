@@ -39,12 +39,12 @@ export interface LocalBroker {
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly random: Random;
-  readonly metrics?: Metrics;
+  readonly brokerMetrics?: Metrics;
 }
 
 /** This broker and its access to other brokers: the first argument of most functions in this folder. */
 export interface Routing extends LocalBroker {
-  readonly metrics: Metrics;
+  readonly brokerMetrics: Metrics;
   readonly amqp: AmqpRouting;
   readonly forwarder: Forwarder;
   readonly feeds: Feeds;
@@ -92,7 +92,7 @@ export function createRouting(
     clock,
     time,
     random,
-    metrics: broker.metrics ?? noOpMetrics,
+    brokerMetrics: broker.brokerMetrics ?? noOpMetrics,
     feeds: new Feeds({ view, dataPlane, clock, random, remoteReads }),
     topicLookup,
     accessCatchUp: new AccessCatchUp({ view, clock, accessAdmin, forwarder }),

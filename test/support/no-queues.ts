@@ -14,7 +14,7 @@ const unused = (): never => {
 };
 
 /** The options of a data plane in a cluster without queue groups and transactions. */
-export const noQueues: Omit<QueueOptions, "view" | "clock" | "time"> & TransactionOptions = {
+export const noQueues: Omit<QueueOptions, "view" | "clock" | "time" | "metrics"> & TransactionOptions = {
   isDeleted: () => false,
   askLeaders: () => [],
   queues: () => none,

@@ -1,10 +1,9 @@
 import type { DeathReason } from "../../../base/amqp/death-reason.js";
-import { fieldOf, integerOf } from "../../../base/amqp/field-table.js";
 import type { AmqpMessage } from "../../../base/amqp/message.js";
+import { delayMsOf } from "../../../base/amqp/message-delay.js";
 import type { AmqpName, QueueRules } from "../../../base/amqp/topology.js";
 import { countdown, ownCall } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
-import { queueLimits } from "../../../base/limits.js";
 import type { SessionCall } from "../../../security/session-call.js";
 import type { Routing } from "../../routing.js";
 import type { AmqpQueue, Published, Refusals } from "../amqp-queue.js";
@@ -47,7 +46,7 @@ export async function tryDeadLetters(routing: Routing, queue: AmqpName, rules: Q
   await Promise.all([...copies].map(([target, own]) => publishCopies(target, own, call, refusals)));
   for (const [position, { reason }] of letters.entries()) {
     const outcome = routed.has(position) ? "routed" : "discarded";
-    if (!refusals.has(position)) routing.metrics.counter("quire_amqp_dead_letters_total", { reason, outcome }).add();
+    if (!refusals.has(position)) routing.brokerMetrics.counter("quire_amqp_dead_letters_total", { reason, outcome }).add();
   }
   return refusals;
 }
@@ -73,8 +72,6 @@ function routeLetters({ amqp, time }: Routing, { vhost, name }: AmqpName, rules:
   }
   return { copies, routed };
 }
-
-const delayMsOf = ({ properties }: AmqpMessage): number => Math.min(Math.max(0, integerOf(fieldOf(properties.headers, "x-delay")) ?? 0), queueLimits.delayMs);
 
 async function publishCopies(target: AmqpQueue, copies: readonly Copy[], call: SessionCall, refusals: Map<number, QuireError>): Promise<void> {
   const refused = await target.publish(copies, call);
