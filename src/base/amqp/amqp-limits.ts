@@ -47,7 +47,7 @@ export const amqpLimits = {
   readAheadBytes: 128 * KIB,
   /** The messages that a connection sends on several channels at once, and has not completed. */
   incompleteBytes: 128 * MIB,
-  /** The unsent output of a connection at which its deliveries wait, and the further replies at which its requests wait. */
+  /** The unsent output of a connection at which its consumers get no new credit, and the further replies at which its requests wait. */
   unsentDeliveryBytes: 256 * KIB,
   unsentReplyBytes: 4 * MIB,
   /** The deadline of a declaration, a get or another request. */
@@ -66,7 +66,8 @@ export const amqpLimits = {
   prefetchQuietMs: 500,
   /** A delivery without a consumer timeout is logged after this time. RabbitMQ would close its channel. */
   longHeldMs: 1_800_000,
-  /** The direct replies that a channel sends while its client lags in reading. Further ones are dropped. */
+  /** The unsent output of a connection up to which consumers use the credit that they have, and up to which direct replies are sent instead of dropped. */
+  unsentGrantedBytes: 4 * MIB,
   unreadReplyBytes: 32 * MIB,
   /** The memory of the messages in one open transaction, and in all of a broker. */
   transactionBytes: 64 * MIB,
@@ -75,6 +76,15 @@ export const amqpLimits = {
   commitMs: 30_000,
   /** The pause between attempts with messages that have met a full disk. */
   fullDiskRetryMs: 1_000,
+  /** The management API: the size of a request's head and body, and the requests that a broker answers at once. The body also bounds the answer of a get. */
+  managementHeadBytes: 32 * KIB,
+  managementBodyBytes: 10 * MIB,
+  managementRequests: 64,
+  managementGetMessages: 1_000,
+  /** The deadline of an import through the management API. */
+  managementImportMs: 600_000,
+  /** The consumers that one broker contributes to a list. */
+  listedConsumers: 20_000,
   /** The records that a consumer of a stream reads at a time, and holds until it has room for them. */
   streamPortionBytes: MIB / 4,
   /** The time in which the leaders must look up the offsets of a stream. */

@@ -38,8 +38,10 @@ export interface ChannelPort {
   lastQueue: string | undefined;
   /** False once the channel or its connection is closing, or the client has gone. Confirms still reach a client until it learns of the close. */
   readonly isOpen: boolean;
-  /** Whether deliveries must wait: the client lags in reading, or `isOpen` is false. `ChannelPart.drained` follows, unless the channel closes. */
+  /** Whether consumers must get no new credit: the client lags in reading, or `isOpen` is false. `ChannelPart.drained` follows, unless the channel closes. */
   readonly isCongested: boolean;
+  /** The output that the client has not read. Infinity once the channel is closing. */
+  readonly unsentBytes: number;
 
   /** Begins a request, which has a deadline. The result is also the `TopologyCall` of this connection. */
   request(kind: MethodKind): TopologyCall;

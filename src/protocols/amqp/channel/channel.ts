@@ -83,7 +83,11 @@ export class Channel implements ChannelPort {
   }
 
   get isCongested(): boolean {
-    return this.#hasClientClosed || !this.isOpen || this.#host.output.isCongested;
+    return this.unsentBytes > amqpLimits.unsentDeliveryBytes;
+  }
+
+  get unsentBytes(): number {
+    return this.#hasClientClosed || !this.isOpen ? Number.POSITIVE_INFINITY : this.#host.output.unsentBytes;
   }
 
   request(kind: MethodKind): TopologyCall {

@@ -4,7 +4,6 @@ import type { AmqpMessage } from "../../../base/amqp/message.js";
 import { unreachable } from "../../../base/assert.js";
 import type { AmqpQueue } from "../../../routing/amqp/amqp-queue.js";
 import { REPLY_TO, type ReplyAddress } from "../../../routing/amqp/temporary/temporary-port.js";
-import { headerFrameBytes } from "../codec/content-header.js";
 import type { Method } from "../codec/methods.js";
 import { AmqpException } from "../reply-codes.js";
 import type { ChannelPort, ConsumingMethod, ConsumingPart, Handled, TakenSettlements } from "./channel-port.js";
@@ -37,7 +36,6 @@ export class Consuming implements ConsumingPart {
   /** The limit of each later consumer. */
   #prefetch = 0;
   #replies: { readonly tag: string; readonly address: ReplyAddress } | undefined;
-  #unreadReplyBytes = 0;
 
   constructor(port: ChannelPort) {
     this.#port = port;
@@ -102,7 +100,6 @@ export class Consuming implements ConsumingPart {
   }
 
   drained(): void {
-    this.#unreadReplyBytes = 0;
     this.#hasSharedChanged = true;
     this.#endTurn();
   }
@@ -158,8 +155,7 @@ export class Consuming implements ConsumingPart {
 
   /** Replies have no queue in which they could wait, so they are dropped for a client that is far behind. */
   #sendReply(consumerTag: string, message: AmqpMessage): void {
-    if (this.#port.isCongested) this.#unreadReplyBytes += message.body.length + headerFrameBytes(message.properties);
-    if (this.#unreadReplyBytes <= amqpLimits.unreadReplyBytes) this.#deliveries.sendMessage(message, false, { consumerTag });
+    if (this.#port.unsentBytes <= amqpLimits.unreadReplyBytes) this.#deliveries.sendMessage(message, false, { consumerTag });
   }
 
   #closeReplies(): void {

@@ -1,12 +1,12 @@
 import { amqpQueueNotFound } from "../../../base/amqp/amqp-refusals.js";
 import { exchangeTypeOf } from "../../../base/amqp/exchange-rules.js";
-import type { AmqpName, BindingSpec } from "../../../base/amqp/topology.js";
+import type { BindingSpec } from "../../../base/amqp/topology.js";
 import { unreachable } from "../../../base/assert.js";
 import { REPLY_TO } from "../../../routing/amqp/temporary/temporary-port.js";
 import type { TopologyCall } from "../../../routing/amqp/topology-port.js";
 import type { Method } from "../codec/methods.js";
-import { AmqpException } from "../reply-codes.js";
 import type { ChannelPort, DeclaringMethod, DeclaringPart } from "./channel-port.js";
+import { named, queueNamed, stripped } from "./queue-named.js";
 
 /** Translates the methods about exchanges, queues and bindings into requests of `Topology`. */
 export class Declaring implements DeclaringPart {
@@ -27,13 +27,13 @@ export class Declaring implements DeclaringPart {
     switch (method.kind) {
       case "exchange.declare": {
         const { durable, autoDelete, internal, arguments: table } = method;
-        const at = this.#named(method.exchange);
+        const at = named(this.#port, method.exchange);
         if (method.passive) await topology.inspectExchange(at, by);
         else await topology.declareExchange({ ...at, type: exchangeTypeOf(method.type), durable, autoDelete, internal, arguments: table }, by);
         return { kind: "exchange.declare-ok" };
       }
       case "exchange.delete":
-        await topology.deleteExchange(this.#named(method.exchange), method, by);
+        await topology.deleteExchange(named(this.#port, method.exchange), method, by);
         return { kind: "exchange.delete-ok" };
       case "exchange.bind":
         await topology.bind(this.#exchangeBinding(method), by);
@@ -50,12 +50,15 @@ export class Declaring implements DeclaringPart {
         await topology.unbind(this.#queueBinding(method), by);
         return { kind: "queue.unbind-ok" };
       case "queue.purge": {
-        const queue = await topology.useQueue(this.#queueNamed(method.queue), "read", by);
+        const queue = await topology.useQueue(queueNamed(this.#port, method.queue), "read", by);
         return { kind: "queue.purge-ok", messageCount: countField(await queue.purge(by.call)) };
       }
       case "queue.delete": {
         const { ifUnused, ifEmpty } = method;
-        return { kind: "queue.delete-ok", messageCount: countField(await topology.deleteQueue(this.#queueNamed(method.queue), { ifUnused, ifEmpty }, by)) };
+        return {
+          kind: "queue.delete-ok",
+          messageCount: countField(await topology.deleteQueue(queueNamed(this.#port, method.queue), { ifUnused, ifEmpty }, by)),
+        };
       }
       default:
         return unreachable(method);
@@ -65,7 +68,7 @@ export class Declaring implements DeclaringPart {
   async #declareQueue(method: Method<"queue.declare">, by: TopologyCall): Promise<Method> {
     const { topology, temporary } = this.#port.routing.amqp;
     const { durable, exclusive, autoDelete, arguments: table } = method;
-    const at = this.#named(method.queue);
+    const at = named(this.#port, method.queue);
     // A server declares a reply address to learn whether its client is still there.
     if (at.name.startsWith(REPLY_TO)) {
       if (at.name !== REPLY_TO && (await temporary.lookUp(at, by.call)) === undefined) throw amqpQueueNotFound(at);
@@ -85,24 +88,11 @@ export class Declaring implements DeclaringPart {
 
   /** If both the queue and the key are empty, the name of the last declared queue is also the key. */
   #queueBinding({ exchange, queue, routingKey, arguments: table }: Method<"queue.bind" | "queue.unbind">): BindingSpec {
-    const { vhost, name } = this.#queueNamed(queue);
+    const { vhost, name } = queueNamed(this.#port, queue);
     const key = queue === "" && routingKey === "" ? name : routingKey;
     return { vhost, source: stripped(exchange), destination: name, destinationType: "queue", routingKey: key, arguments: table };
   }
-
-  #queueNamed(name: string): AmqpName {
-    const named = name === "" ? this.#port.lastQueue : name;
-    if (named === undefined) throw new AmqpException("NOT_FOUND", "no previously declared queue");
-    return this.#named(named);
-  }
-
-  #named(name: string): AmqpName {
-    return { vhost: this.#port.vhost, name: stripped(name) };
-  }
 }
-
-/** RabbitMQ removes line breaks from names. */
-const stripped = (name: string): string => name.replace(/[\r\n]/g, "");
 
 /** A stream can have more messages than the field can count. */
 const countField = (count: number): number => Math.min(count, 0xffff_ffff);

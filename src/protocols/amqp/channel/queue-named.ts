@@ -2,8 +2,10 @@ import type { AmqpName } from "../../../base/amqp/topology.js";
 import { AmqpException } from "../reply-codes.js";
 import type { ChannelPort } from "./channel-port.js";
 
-/** Like RabbitMQ, removes line breaks from the name. */
-export const named = ({ vhost }: ChannelPort, name: string): AmqpName => ({ vhost, name: name.replace(/[\r\n]/g, "") });
+/** RabbitMQ removes line breaks from names. */
+export const stripped = (name: string): string => name.replace(/[\r\n]/g, "");
+
+export const named = ({ vhost }: ChannelPort, name: string): AmqpName => ({ vhost, name: stripped(name) });
 
 /** An empty name means the queue that the channel declared last. @throws AmqpException */
 export function queueNamed(port: ChannelPort, name: string): AmqpName {

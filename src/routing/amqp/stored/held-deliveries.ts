@@ -5,6 +5,7 @@ import type { ServedQueue } from "../../../base/amqp/topology.js";
 import type { LeaseDelivery, LeasedOffsets } from "../../../broker/queues/queues-port.js";
 import { RecordsCursor } from "../../../wire/codecs/records-codec.js";
 import type { Delivery } from "../amqp-queue.js";
+import { BriefDelivery } from "../brief-delivery.js";
 
 /** The unsettled offsets of one lease. */
 export interface HeldLease {
@@ -15,24 +16,14 @@ export interface HeldLease {
   transacted?: Set<number>;
 }
 
-const SENT: AmqpMessage = { exchange: "", routingKey: "", properties: {}, body: Buffer.alloc(0) };
-
-class StoredDelivery implements Delivery {
-  message: AmqpMessage;
-  readonly redelivered: boolean;
+class StoredDelivery extends BriefDelivery {
   readonly lease: HeldLease;
   readonly offset: number;
 
   constructor(message: AmqpMessage, redelivered: boolean, lease: HeldLease, offset: number) {
-    this.message = message;
-    this.redelivered = redelivered;
+    super(message, redelivered);
     this.lease = lease;
     this.offset = offset;
-  }
-
-  /** The log keeps the message, so unacknowledged ones take no memory. */
-  sent(): void {
-    this.message = SENT;
   }
 }
 

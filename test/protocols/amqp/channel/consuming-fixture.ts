@@ -1,3 +1,4 @@
+import { amqpLimits } from "../../../../src/base/amqp/amqp-limits.js";
 import type { AmqpMessage } from "../../../../src/base/amqp/message.js";
 import type { QueueRules } from "../../../../src/base/amqp/topology.js";
 import type { QuireError } from "../../../../src/base/errors.js";
@@ -71,7 +72,7 @@ export function openChannel({ capabilities = ["consumer_cancel_notify"], clientP
   const queues = { a: new FakeQueue("a"), b: new FakeQueue("b"), c: new FakeQueue("c") };
   const sent: string[] = [];
   const warnings: string[] = [];
-  const client = { failure: "", isCongested: false, reply: undefined as ((message: AmqpMessage) => void) | undefined, withdraw: (_: QuireError): void => {} };
+  const client = { failure: "", unsentBytes: 0, reply: undefined as ((message: AmqpMessage) => void) | undefined, withdraw: (_: QuireError): void => {} };
   const call = { ...ownSessionCall(), whenWithdrawn: (_: unknown, withdraw: typeof client.withdraw) => Object.assign(client, { withdraw }) && (() => {}) };
   const openReplyAddress = (_: string, reply: typeof client.reply) => {
     client.reply = reply;
@@ -86,7 +87,10 @@ export function openChannel({ capabilities = ["consumer_cancel_notify"], clientP
       return client.failure === "";
     },
     get isCongested() {
-      return client.isCongested || client.failure !== "";
+      return this.unsentBytes > amqpLimits.unsentDeliveryBytes;
+    },
+    get unsentBytes() {
+      return client.failure === "" ? client.unsentBytes : Number.POSITIVE_INFINITY;
     },
     request: () => ({ call }),
     consumerCall: () => call,

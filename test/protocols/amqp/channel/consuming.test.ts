@@ -94,13 +94,25 @@ test("a client that lags gets no deliveries, and those without acknowledgements 
   const { a, run, received, client, consuming } = openChannel();
   await run(consume("a", { noAck: true }));
   a.fill(1).pump();
-  client.isCongested = true;
+  client.unsentBytes = amqpLimits.unsentGrantedBytes + 1;
   a.fill(1).pump();
   assert.deepEqual([await received(), a.calls], ["1:a1", []]);
-  client.isCongested = false;
+  client.unsentBytes = 0;
   consuming.drained();
   assert.deepEqual(a.calls, ["ack a1"]);
   assert.equal(await received(), "2:a1");
+});
+
+test("a congestion lets a consumer use its credit, and withholds new credit", async () => {
+  const { a, run, received, client, consuming } = openChannel();
+  await run(consume("a"));
+  client.unsentBytes = amqpLimits.unsentDeliveryBytes + 1;
+  a.fill(amqpLimits.deliveriesPerTurn + 1).pump();
+  await received();
+  assert.equal(a.ready.length, 1);
+  client.unsentBytes = 0;
+  consuming.drained();
+  assert.equal(a.ready.length, 0);
 });
 
 test("a consumer without a limit gets a bounded number of messages in a turn, and a surplus returns undelivered", async () => {
@@ -219,11 +231,11 @@ test("direct replies arrive until their consumer is cancelled, and are dropped o
   const { run, received, client, consuming } = openChannel();
   await run(consume(REPLY_TO, { noAck: true }));
   assert.equal(consuming.replyAddress, "address");
-  client.isCongested = true;
+  client.unsentBytes = amqpLimits.unreadReplyBytes;
   client.reply?.(messageOf("kept"));
-  client.reply?.({ ...messageOf(""), body: Buffer.allocUnsafe(amqpLimits.unreadReplyBytes) });
-  client.isCongested = false;
-  consuming.drained();
+  client.unsentBytes += 1;
+  client.reply?.(messageOf("dropped"));
+  client.unsentBytes = 0;
   client.reply?.(messageOf("later"));
   assert.equal(await received(), "1:kept 2:later");
   await run(cancel(REPLY_TO));

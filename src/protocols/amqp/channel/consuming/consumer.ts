@@ -49,7 +49,7 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
   #cancelledEarly: QuireError | undefined;
   #unwatch: (() => void) | undefined;
   #held = 0;
-  /** The deliveries since the last `offer`. */
+  /** The deliveries since the last `offer` without congestion. */
   #burst = 0;
 
   /** @throws QuireError PRECONDITION_FAILED */
@@ -82,7 +82,7 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
   /** Like in RabbitMQ, a consumer without acknowledgements uses none of the shared limit, but waits while it is exhausted. */
   get room(): number {
     const { port, shared } = this.#host;
-    if (this.#state !== "active" || port.isCongested || shared.isExhausted) return 0;
+    if (this.#state !== "active" || port.unsentBytes > amqpLimits.unsentGrantedBytes || shared.isExhausted) return 0;
     const own = Math.min(this.#heldMax - this.#held, amqpLimits.deliveriesPerTurn - this.#burst);
     return this.#noAck ? own : Math.min(own, shared.roomOf(this));
   }
@@ -105,7 +105,7 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
   }
 
   offer(): void {
-    this.#burst = 0;
+    if (!this.#host.port.isCongested) this.#burst = 0;
     if (this.#state === "active") this.source.offer();
   }
 
