@@ -2,7 +2,7 @@ import { onAbort } from "./on-abort.js";
 import type { Clock } from "./ports.js";
 
 /** About 25 days. Node runs a timer with a longer delay after 1 ms. */
-const DELAY_MS_MAX = 2 ** 31 - 1;
+export const DELAY_MS_MAX = 2 ** 31 - 1;
 
 export const delay = (clock: Pick<Clock, "after">, delayMs: number): Promise<void> => new Promise((resolve) => clock.after(delayMs, resolve));
 

@@ -1,4 +1,5 @@
 import type * as grpc from "@grpc/grpc-js";
+import type { OpenBytePipe } from "../base/byte-pipe.js";
 import { QuireError, toQuireError } from "../base/errors.js";
 import type { ReplicaSetId } from "../base/ids.js";
 import type { CompletenessReport } from "../cluster/completeness.js";
@@ -19,6 +20,7 @@ import { brokerInfoFrom, featureLevelFrom, probeResponse } from "./formation-mes
 import type { GrpcFormationPeers } from "./grpc-formation-peers.js";
 import type { IncomingCall } from "./incoming-stream.js";
 import type { PeerNetwork } from "./peer-network.js";
+import { acceptedPipe } from "./peer-pipes.js";
 import type { BrokerMessage, ChangeGroupResponse, PeerService, StreamKind } from "./peer-service.js";
 
 /** The changes to the cluster metadata that other brokers can request. */
@@ -49,6 +51,7 @@ export interface PeerHandlersOptions {
   readonly completeness: () => { report(ids: readonly ReplicaSetId[]): CompletenessReport } | undefined;
   readonly moves: () => Pick<MoveReporter, "report"> | undefined;
   readonly statistics: () => OwnStatistics | undefined;
+  readonly relay?: () => { accept(pipe: OpenBytePipe): void } | undefined;
   readonly peers: Pick<GrpcFormationPeers, "forwardRegister">;
 }
 
@@ -97,6 +100,11 @@ export function createPeerHandlers(options: PeerHandlersOptions): Handlers<PeerS
     ReportStatistics: (_call, done) => answer(done, () => statisticsOf(options).report()),
     ReportPartitions: (call, done) => answer(done, async () => ({ partitions: statisticsOf(options).partitions(call.request) })),
     ReportHistory: (call, done) => answer(done, async () => ({ subjects: statisticsOf(options).history(call.request) })),
+    Relay(call) {
+      const relay = options.relay?.();
+      if (relay === undefined) call.emit("error", toServiceError(notInCluster()));
+      else relay.accept(acceptedPipe(call));
+    },
   };
 }
 

@@ -43,6 +43,9 @@ export interface DeleteGroupRequest {
   readonly group: string;
   readonly version: number;
 }
+export interface RelayChunk {
+  readonly data: Buffer;
+}
 type Empty = Record<never, never>;
 
 /**
@@ -63,6 +66,7 @@ export type PeerService = {
   readonly ReportStatistics: UnaryMethod<Empty, BrokerReport>;
   readonly ReportPartitions: UnaryMethod<PartitionsQuery, { readonly partitions: readonly PartitionReport[] }>;
   readonly ReportHistory: UnaryMethod<HistoryQuery, { readonly subjects: readonly SubjectValues[] }>;
+  readonly Relay: BidiMethod<RelayChunk, RelayChunk>;
 };
 
 const bytes = { encode: serializerInParts((message: Uint8Array | Serialized) => message as Serialized), decode: (message: Buffer): Buffer => message };

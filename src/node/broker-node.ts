@@ -69,7 +69,9 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const peerStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view });
   // Separate connections, so that the streams of one client cannot block or break those that this broker shares among all its clients.
   const tunnelStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
-  const routing = createRequestRouting(context, { view, controlPlane, dataPlane, coordinator, peerStreams });
+  // The relay of temporary queues fills both directions too.
+  const relayStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
+  const routing = createRequestRouting(context, { view, controlPlane, dataPlane, coordinator, peerStreams, relayStreams });
   const statistics = createStatistics(context, { view, replicas, dataPlane, routing, clientServer: () => clientServer });
   const guards = createClientGuards(context, routing);
   const clientServer: PublicServer = createClientServer(context, { routing, tunnelStreams, controlPlane, statistics, ...guards });
@@ -87,6 +89,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
     coordinator,
     peerStreams,
     tunnelStreams,
+    relayStreams,
     routing,
     statistics,
     guards,
@@ -160,6 +163,7 @@ export class BrokerNode {
       () => this.parts.routing.writer.close(),
       () => peerStreams.close(),
       () => tunnelStreams.close(),
+      () => this.parts.relayStreams.close(),
       () => controlPlane.reconciler.stop(),
       () => network.stop(),
       () => replicas.stop(),

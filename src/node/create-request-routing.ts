@@ -3,6 +3,7 @@ import type { LocalDataPlane } from "../broker/data-plane.js";
 import type { GroupCoordinator } from "../broker/groups/group-coordinator.js";
 import type { LocalView } from "../cluster/local-view.js";
 import { ForwardedCalls } from "../links/forwarded-calls.js";
+import { dialledPipe } from "../links/peer-pipes.js";
 import type { PeerStreams } from "../links/peer-streams.js";
 import { GrpcRemoteBroker } from "../protocols/grpc/grpc-remote-broker.js";
 import { grpcWorkChannels } from "../protocols/grpc/relay/grpc-work-channel.js";
@@ -18,6 +19,7 @@ interface RequestRoutingParts {
   readonly dataPlane: LocalDataPlane;
   readonly coordinator: GroupCoordinator;
   readonly peerStreams: PeerStreams;
+  readonly relayStreams: PeerStreams;
 }
 
 /** The maximum time that a request waits for a leader while there is none. */
@@ -44,6 +46,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics 
       operationsAdmin: controlPlane.controller,
       clock,
       time: disk.time,
+      relay: { pipeTo: (broker) => dialledPipe(parts.relayStreams, broker), electionTimeoutMs: config.timing.electionTimeoutMs },
       random,
       brokerMetrics: metrics,
     },

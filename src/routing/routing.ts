@@ -12,6 +12,7 @@ import type { QueuesAdmin } from "../cluster/queue-info.js";
 import type { ClusterAdmin, ClusterView } from "../cluster/view.js";
 import { AccessCatchUp } from "./access-catch-up.js";
 import { type AmqpRouting, createAmqpRouting } from "./amqp/amqp-routing.js";
+import type { RelayOptions } from "./amqp/temporary/temporary-parts.js";
 import { Forwarder } from "./forwarder.js";
 import type { OperationsAdmin } from "./operations/operations-admin.js";
 import { ProducerIds } from "./producer-ids.js";
@@ -40,6 +41,8 @@ export interface LocalBroker {
   readonly time: ClusterTime;
   readonly random: Random;
   readonly brokerMetrics?: Metrics;
+  /** Connects the temporary queues of AMQP with other brokers. */
+  readonly relay?: RelayOptions | undefined;
 }
 
 /** This broker and its access to other brokers: the first argument of most functions in this folder. */
@@ -54,6 +57,7 @@ export interface Routing extends LocalBroker {
   readonly forwardedBytes: InflightBytes;
   readonly writer: Writer;
   readonly openWorkChannel: OpenWorkChannel;
+  readonly relay: RelayOptions | undefined;
 }
 
 export interface RoutingOptions {
@@ -98,6 +102,7 @@ export function createRouting(
     accessCatchUp: new AccessCatchUp({ view, clock, accessAdmin, forwarder }),
     forwarder,
     openWorkChannel,
+    relay: broker.relay,
     forwardedBytes: new InflightBytes(forwardedBytesMax, clock),
     writer: new Writer({ ...writes, view, clock, dataPlane, takeProducerId: () => producerIds.take(WRITER_OWNER) }),
   };

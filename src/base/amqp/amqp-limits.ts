@@ -90,3 +90,32 @@ export const amqpLimits = {
   /** The time in which the leaders must look up the offsets of a stream. */
   streamLookupMs: 30_000,
 } as const;
+
+/** The limits of temporary queues, for each broker. */
+export const temporaryLimits = {
+  /** The messages of all queues together. One queue gets half at most. */
+  messageBytes: 256 * MIB,
+  queues: 50_000,
+  bindings: 100_000,
+  /** The arguments of all queues and bindings together. Every broker keeps a copy. */
+  argumentBytes: 8 * MIB,
+  deadLetterBatchBytes: MIB,
+  deadLetterRetryMs: 500,
+  /** A name stays with its owner for so many election timeouts without a controller, and at least for `leaseMsMin`. */
+  electionsPerLease: 5,
+  leaseMsMin: 5_000,
+  renewalsPerLease: 10,
+  /** The factor by which the controller waits longer than a lease lasts. */
+  leaseMargin: 1.1,
+  /** A broker trusts its copy of a directory for this time after a ping. While it routes, it pings again after `pingMs`. */
+  currentMs: 1_000,
+  pingMs: 200,
+  redialMs: 200,
+  /** A message between brokers. */
+  chunkBytes: MIB / 4,
+  /** The unsent bytes of a link at which publishers and consumers wait, and those at which the link is closed. */
+  backlogBytes: 2 * MIB,
+  linkBytes: 512 * MIB,
+  /** The deliveries that are on their way to a consumer on another broker, or wait there. */
+  consumerBytes: MIB,
+} as const;

@@ -17,6 +17,8 @@ export interface AmqpQueue {
   readonly rules: QueueRules;
   /** The id of the connection that an exclusive queue belongs to. */
   readonly ownerConnection: string | undefined;
+  /** The broker that keeps a temporary queue. */
+  readonly ownerNodeId?: number;
   /** The topic that holds the messages. A temporary queue has none. */
   readonly topic: string | undefined;
   /**

@@ -2,6 +2,7 @@
 import type { FieldTable } from "../../../base/amqp/field-table.js";
 import type { AmqpMessage } from "../../../base/amqp/message.js";
 import type { AmqpName, AmqpQueueSpec, BindingSpec, QueueRules } from "../../../base/amqp/topology.js";
+import type { OpenBytePipe } from "../../../base/byte-pipe.js";
 import type { CallContext } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
@@ -25,13 +26,11 @@ export interface TemporaryQueues {
   /** Asks each owner once. The queues of an owner that does not answer are missing. */
   counts(vhost: string, context: CallContext): Promise<ReadonlyMap<AmqpQueue, QueueCounts>>;
   /**
-   * Creates a queue on this broker; an empty name lets the broker choose one. If a temporary queue has the name, returns that queue and restarts its `x-expires`,
-   * and the caller must compare its `spec` and `ownerConnection`. Returns undefined if a stored queue has the name, which this broker's view may not show yet.
+   * Creates a queue on this broker; an empty name lets the broker choose one. If a temporary queue has the name, returns that queue, and the
+   * caller must compare its `spec` and `ownerConnection`. Returns undefined if a stored queue has the name, which this broker's view may not show yet.
    * @throws QuireError QUOTA_EXCEEDED, NOT_READY
    */
   declare(spec: AmqpQueueSpec, by: TopologyCall): Promise<AmqpQueue | undefined>;
-  /** Restarts the `x-expires` of a queue, after a declaration that has found it. */
-  touch(queue: AmqpQueue): void;
   /** Returns the number of ready messages; 0 if the queue is already deleted. @throws QuireError PRECONDITION_FAILED */
   delete(queue: AmqpQueue, options: { readonly ifUnused: boolean; readonly ifEmpty: boolean }, context: CallContext): Promise<number>;
   /** These two are idempotent, and resolve when all connected brokers know. @throws QuireError QUEUE_NOT_FOUND, QUOTA_EXCEEDED */
@@ -54,6 +53,10 @@ export interface TemporaryQueues {
   openConnection(id: string, evict: (error: QuireError) => void): { end(): Promise<void> };
   /** Opens an address for direct replies to a channel. `receive` gets each reply once, and drops it if the client reads too slowly. */
   openReplyAddress(vhost: string, receive: (message: AmqpMessage) => void): ReplyAddress;
+  /** Answers a link that another broker has opened. */
+  accept(pipe: OpenBytePipe): void;
+  /** Deletes this broker's queues, frees their names, and closes the links. */
+  close(): Promise<void>;
 }
 
 export interface ReplyAddress {

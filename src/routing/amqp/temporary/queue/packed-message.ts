@@ -1,0 +1,64 @@
+/** The form in which a message waits and travels between brokers. Its headers stay encoded, because a parsed table can be fifty times as large. */
+import type { AmqpMessage, MessageProperties } from "../../../../base/amqp/message.js";
+import { encodeTable, readTable } from "../../../../base/amqp/table-codec.js";
+import type { Delivery } from "../../amqp-queue.js";
+
+export interface PackedMessage {
+  readonly envelope: Envelope;
+  readonly headers: Buffer | undefined;
+  readonly body: Buffer;
+}
+
+/** The rest of a message, fit for JSON. */
+export interface Envelope extends Omit<AmqpMessage, "properties" | "body"> {
+  readonly properties: Omit<MessageProperties, "headers" | "timestamp">;
+  readonly timestamp?: string | undefined;
+}
+
+/** An estimate of the objects of a waiting message. */
+const OVERHEAD_BYTES = 512;
+
+export function packMessage({ properties: { headers, timestamp, ...properties }, body, exchange, routingKey, isDeadLetter }: AmqpMessage): PackedMessage {
+  const envelope = { exchange, routingKey, properties, timestamp: timestamp?.toString(), ...(isDeadLetter === true && { isDeadLetter }) };
+  return { envelope, headers: headers && encodeTable(headers), body };
+}
+
+export function unpackMessage({ envelope: { timestamp, ...envelope }, headers, body }: PackedMessage): AmqpMessage {
+  const properties: MessageProperties = { ...envelope.properties };
+  if (headers !== undefined) properties.headers = readTable(headers);
+  if (timestamp !== undefined) properties.timestamp = BigInt(timestamp);
+  return { ...envelope, properties, body };
+}
+
+export function memoryOf({ envelope, headers, body }: PackedMessage): number {
+  let bytes = OVERHEAD_BYTES + envelope.exchange.length + envelope.routingKey.length + (headers?.length ?? 0) + body.length;
+  for (const value of Object.values(envelope.properties)) if (typeof value === "string") bytes += value.length;
+  return bytes;
+}
+
+/** Returns a message that keeps no larger buffer alive, such as that of a socket or Node's pool. */
+export const detached = ({ envelope, headers, body }: PackedMessage): PackedMessage => ({ envelope, headers: headers && owned(headers), body: owned(body) });
+
+function owned(bytes: Buffer): Buffer {
+  if (bytes.length === bytes.buffer.byteLength) return bytes;
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
+const SENT: AmqpMessage = { exchange: "", routingKey: "", properties: {}, body: Buffer.alloc(0) };
+
+/** A channel may keep a delivery after its queue has ended, when no budget counts the message any more. */
+export class TemporaryDelivery implements Delivery {
+  message: AmqpMessage;
+  readonly redelivered: boolean;
+
+  constructor(message: PackedMessage, redelivered: boolean) {
+    this.message = unpackMessage(message);
+    this.redelivered = redelivered;
+  }
+
+  sent(): void {
+    this.message = SENT;
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * The bytes of a link. A frame has two lengths of 32 bits, JSON of the first length, and the headers and bodies of its messages, which have the second length.
+ * Frames are cut into chunks at any place.
+ */
+import { Fifo } from "../../../../base/algorithms/fifo.js";
+import { temporaryLimits } from "../../../../base/amqp/amqp-limits.js";
+import { QuireError } from "../../../../base/errors.js";
+import type { Envelope, PackedMessage } from "../queue/packed-message.js";
+
+export interface Frame {
+  /** Positive for a request, its negative for the answer, and 0 for a note without an answer. */
+  readonly id: number;
+  readonly content: unknown;
+  readonly messages: readonly PackedMessage[];
+}
+
+/** The length of absent headers is -1. */
+type Layout = readonly [envelope: Envelope, headersBytes: number, bodyBytes: number];
+
+const PREFIX_BYTES = 8;
+
+/** A queue of bytes, which are not copied before they are taken. */
+export class ByteQueue {
+  readonly #parts = new Fifo<Buffer>();
+  /** The bytes of the first part that are already taken. */
+  #taken = 0;
+  length = 0;
+
+  push(bytes: Buffer): void {
+    if (bytes.length > 0) this.#parts.push(bytes);
+    this.length += bytes.length;
+  }
+
+  /** The queue must have that many bytes. */
+  take(count: number): Buffer {
+    const parts: Buffer[] = [];
+    for (let missing = count; missing > 0; ) {
+      const first = this.#parts.at(0) as Buffer;
+      const part = this.#taken === 0 && first.length <= missing ? first : first.subarray(this.#taken, this.#taken + missing);
+      parts.push(part);
+      missing -= part.length;
+      this.#taken = (this.#taken + part.length) % first.length;
+      if (this.#taken === 0) this.#parts.shift();
+    }
+    this.length -= count;
+    return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts, count);
+  }
+}
+
+export function writeFrame(target: ByteQueue, { id, content, messages }: Frame): void {
+  const layouts = messages.map(({ envelope, headers, body }): Layout => [envelope, headers?.length ?? -1, body.length]);
+  const json = JSON.stringify([id, content, layouts]);
+  const head = Buffer.allocUnsafe(PREFIX_BYTES + Buffer.byteLength(json));
+  head.writeUInt32BE(head.write(json, PREFIX_BYTES), 0);
+  head.writeUInt32BE(
+    layouts.reduce((sum, [, headersBytes, bodyBytes]) => sum + Math.max(0, headersBytes) + bodyBytes, 0),
+    4,
+  );
+  target.push(head);
+  for (const { headers, body } of messages) {
+    if (headers !== undefined) target.push(headers);
+    target.push(body);
+  }
+}
+
+export class FrameReader {
+  readonly #bytes = new ByteQueue();
+  /** The lengths of the frame that has begun. */
+  #begun: { readonly jsonBytes: number; readonly messageBytes: number } | undefined;
+
+  push(chunk: Buffer): void {
+    this.#bytes.push(chunk);
+  }
+
+  /** Returns undefined until a whole frame has arrived. Throws for bytes that are no frame. */
+  next(): Frame | undefined {
+    const bytes = this.#bytes;
+    if (this.#begun === undefined) {
+      if (bytes.length < PREFIX_BYTES) return undefined;
+      const prefix = bytes.take(PREFIX_BYTES);
+      this.#begun = { jsonBytes: prefix.readUInt32BE(0), messageBytes: prefix.readUInt32BE(4) };
+    }
+    const { jsonBytes, messageBytes } = this.#begun;
+    const size = jsonBytes + messageBytes;
+    if (size > temporaryLimits.linkBytes) throw new QuireError("INVALID_FIELD", `a frame has ${size} bytes; the limit is ${temporaryLimits.linkBytes}`);
+    if (bytes.length < size) return undefined;
+    this.#begun = undefined;
+    const [id, content, layouts] = JSON.parse(bytes.take(jsonBytes).toString()) as [number, unknown, Layout[]];
+    const messages = layouts.map(([envelope, headersBytes, bodyBytes]) => ({
+      envelope,
+      headers: headersBytes < 0 ? undefined : bytes.take(headersBytes),
+      body: bytes.take(bodyBytes),
+    }));
+    return { id, content, messages };
+  }
+}

@@ -1,0 +1,105 @@
+import type { AmqpName } from "../../../../base/amqp/topology.js";
+import type { CallContext } from "../../../../base/call-context.js";
+import { AMQP_LEVEL } from "../../../../base/feature-level.js";
+import type { NodeId } from "../../../../base/ids.js";
+import { toRefusal } from "../../../peer-outcome.js";
+import type { QueueCounts } from "../../amqp-queue.js";
+import { keyOf, ownerOfReplyName, parseQueueName } from "../names/queue-names.js";
+import { notReady, patienceMs, retries, within } from "../retries.js";
+import type { TemporaryParts } from "../temporary-parts.js";
+import { ignoreNoAnswer } from "./link.js";
+import { RemoteOwner } from "./remote-owner.js";
+import type { RemoteQueue } from "./remote-queue.js";
+
+/** The temporary queues of all other brokers. */
+export class RemoteOwners {
+  readonly #parts: TemporaryParts;
+  readonly #owners = new Map<NodeId, RemoteOwner>();
+
+  constructor(parts: TemporaryParts) {
+    this.#parts = parts;
+  }
+
+  *queues(): Iterable<RemoteQueue> {
+    for (const { copy } of this.#owners.values()) yield* copy.byId.values();
+  }
+
+  /** A queue in doubt yields to one that has got its name since. */
+  find(at: AmqpName, key: string): RemoteQueue | undefined {
+    let found: RemoteQueue | undefined;
+    for (const owner of this.#owners.values()) if (found === undefined || found.owner.isInDoubt) found = owner.copy.find(key) ?? found;
+    return found ?? (at.name.startsWith("amq.") ? this.#makerOf(at.name)?.guess(at) : undefined);
+  }
+
+  /** Returns neither a guess for a queue, nor a queue in doubt. @throws QuireError NOT_READY */
+  async lookUp(at: AmqpName, context: CallContext): Promise<RemoteQueue | undefined> {
+    const key = keyOf(at);
+    if (ownerOfReplyName(at.name) !== undefined) return this.#confirm(this.find(at, key), context);
+    await this.catchUp(context);
+    await this.#makerOf(at.name)?.refresh();
+    for (const retry = retries(this.#parts, context); ; ) {
+      const queue = this.find(at, key);
+      if (queue?.address.id === undefined) return undefined;
+      if (!queue.owner.isInDoubt) return queue;
+      await retry(`broker ${queue.owner.nodeId}, which owns the queue ${at.name}, does not answer`);
+    }
+  }
+
+  catchUp(context: CallContext): Promise<void> | undefined {
+    const { view, clock } = this.#parts.routing;
+    const nowMs = clock.monotonicMs();
+    let behind: Promise<void>[] | undefined;
+    for (const { nodeId } of view.brokers()) {
+      const caughtUp = this.#ownerOf(nodeId)?.catchUp(nowMs);
+      if (caughtUp !== undefined) behind = [...(behind ?? []), caughtUp];
+    }
+    if (behind === undefined) return undefined;
+    return within(clock, patienceMs(this.#parts, context), Promise.all(behind)).then((done) => {
+      if (done === undefined) throw notReady("another broker does not report its temporary queues");
+    });
+  }
+
+  async counts(vhost: string, context: CallContext): Promise<(readonly [RemoteQueue, QueueCounts])[]> {
+    const { view, clock } = this.#parts.routing;
+    const ask = async (owner: RemoteOwner | undefined): Promise<(readonly [RemoteQueue, QueueCounts])[]> => {
+      const answer = (await owner?.connect()?.ask({ kind: "countAll", vhost }).catch(ignoreNoAnswer)) ?? [];
+      return answer.flatMap(([id, counts]) => {
+        const queue = owner?.copy.byId.get(id);
+        return queue === undefined ? [] : [[queue, counts] as const];
+      });
+    };
+    const waitMs = patienceMs(this.#parts, context) / 2;
+    return (await Promise.all(view.brokers().map(({ nodeId }) => within(clock, waitMs, ask(this.#ownerOf(nodeId)))))).flatMap((some) => some ?? []);
+  }
+
+  close(): void {
+    for (const owner of this.#owners.values()) owner.close();
+  }
+
+  #ownerOf(nodeId: NodeId): RemoteOwner | undefined {
+    const known = this.#owners.get(nodeId);
+    const { view } = this.#parts.routing;
+    if (known !== undefined || nodeId === view.self || view.featureLevel < AMQP_LEVEL || !view.isAlive(nodeId)) return known;
+    const owner = new RemoteOwner(this.#parts, nodeId);
+    this.#owners.set(nodeId, owner);
+    return owner;
+  }
+
+  /** Returns the connected broker that has made a name, if only that broker can tell whether the name exists. */
+  #makerOf(name: string): RemoteOwner | undefined {
+    const made = parseQueueName(name);
+    const nodeId = made?.owner ?? ownerOfReplyName(name);
+    const owner = nodeId !== undefined && this.#parts.routing.view.isAlive(nodeId) ? this.#ownerOf(nodeId) : undefined;
+    return made === undefined || owner?.copy.mayLack(made) === true ? owner : undefined;
+  }
+
+  async #confirm(guess: RemoteQueue | undefined, context: CallContext): Promise<RemoteQueue | undefined> {
+    try {
+      await guess?.count(context);
+      return guess;
+    } catch (thrown) {
+      if (toRefusal(thrown).reason === "QUEUE_NOT_FOUND") return undefined;
+      throw thrown;
+    }
+  }
+}
