@@ -160,6 +160,7 @@ export class BrokerNode {
       () => handOverAll(this.#context, { view, replicas }),
       () => dataPlane.close(),
       async () => void (await Promise.all([clientServer.stop(STREAM_GRACE_MS), this.#listeners.stop(STREAM_GRACE_MS)])),
+      () => this.parts.routing.amqp.temporary.close(),
       () => this.parts.routing.writer.close(),
       () => peerStreams.close(),
       () => tunnelStreams.close(),

@@ -147,6 +147,7 @@ const partsForPeers = (node: () => BrokerNode | undefined): Omit<PeerHandlersOpt
   isMember: (id) => node()?.parts.view.broker(nodeId(id)) !== undefined,
   completeness: () => node()?.parts.controlPlane.completeness,
   moves: () => node()?.parts.controlPlane.moveReporter,
+  relay: () => node()?.parts.routing.amqp.temporary,
   statistics: () => node()?.parts.statistics.forPeers,
 });
 

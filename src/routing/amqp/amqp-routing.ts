@@ -2,6 +2,7 @@ import { queueRulesOf, queueTypeOf } from "../../base/amqp/queue-rules.js";
 import type { AmqpChange, AmqpView } from "../../cluster/amqp-info.js";
 import type { Routing } from "../routing.js";
 import type { StoredTopology, TemporaryQueues } from "./temporary/temporary-port.js";
+import { createTemporaryQueues } from "./temporary/temporary-queues.js";
 import { LocalTopology } from "./topology/local-topology.js";
 import type { Topology } from "./topology-port.js";
 
@@ -29,22 +30,3 @@ const storedTopologyOf = (view: AmqpView): StoredTopology => ({
       if (changes.some(concernsTemporaryQueues)) changed();
     }),
 });
-
-/** Has no queues, until the module for temporary queues replaces it. */
-function createTemporaryQueues(_routing: Routing, _stored: StoredTopology): TemporaryQueues {
-  const missing = (): never => {
-    throw new Error("temporary queues are not served");
-  };
-  return {
-    ...{ declare: missing, touch: missing, delete: missing, bind: missing, unbind: missing, openReplyAddress: missing },
-    find: () => undefined,
-    lookUp: async () => undefined,
-    list: () => [],
-    counts: async () => new Map(),
-    bindings: () => [],
-    watchBindings: () => () => {},
-    catchUp: () => undefined,
-    withFreeName: (_at, _context, declare) => declare(),
-    openConnection: () => ({ end: async () => {} }),
-  };
-}

@@ -47,7 +47,7 @@ export async function declareQueue(known: KnownTopology, given: AmqpQueueSpec, b
     checkOwner(queue, by);
     checkSameQueue(queue.spec, spec);
     if (queue.kind !== "temporary") await known.changes.awaitBrokers();
-    return await touch(known, queue, by);
+    return await touch(queue, by);
   });
 }
 
@@ -72,7 +72,7 @@ async function create(known: KnownTopology, spec: AmqpQueueSpec, by: TopologyCal
   if (queue === undefined) throw amqpQueueNotFound(spec);
   // The partition of a new queue has no leader yet, and a restored group is paused.
   const isEmpty = existing !== undefined || (isChanged && "mayNameTopic" in topic);
-  return isEmpty ? { queue, counts: EMPTY } : await touch(known, queue, by);
+  return isEmpty ? { queue, counts: EMPTY } : await touch(queue, by);
 }
 
 /** Checks the permissions on a topic that exists. */
@@ -92,13 +92,12 @@ async function topicFor(spec: AmqpQueueSpec, { call }: TopologyCall, existing: E
 }
 
 /** A declaration restarts the `x-expires` of the queue. */
-async function touch({ temporary }: KnownTopology, queue: AmqpQueue, { call }: TopologyCall): Promise<DeclaredQueue> {
-  if (queue.kind === "temporary") temporary.touch(queue);
+async function touch(queue: AmqpQueue, { call }: TopologyCall): Promise<DeclaredQueue> {
   return { queue, counts: await (queue.touch?.(call) ?? queue.count(call)) };
 }
 
 export async function inspectQueue(known: KnownTopology, at: AmqpName, by: TopologyCall): Promise<DeclaredQueue> {
-  return await touch(known, await useQueue(known, at, "describe", by), by);
+  return await touch(await useQueue(known, at, "describe", by), by);
 }
 
 export async function useQueue(known: KnownTopology, at: AmqpName, use: "read" | "describe", by: TopologyCall): Promise<AmqpQueue> {

@@ -7,11 +7,12 @@ import type { Clock, Timer } from "../../../../base/ports.js";
 import { DELAY_MS_MAX } from "../../../../base/waiting.js";
 import type { SessionCall } from "../../../../security/session-call.js";
 import type { AmqpQueue, Delivery, Disposition, Getter, Published, QueueConsumer, QueueCounts, Refusals, Subscription } from "../../amqp-queue.js";
+import { BriefDelivery } from "../../brief-delivery.js";
 import { ConsumerTurns } from "./consumer-turns.js";
 import { DyingMessages, type SendLetters } from "./dying-messages.js";
 import { type MemoryBudget, MemoryShare } from "./memory-budget.js";
 import { MemoryGetter, MemorySubscription, type SourceQueue } from "./memory-sources.js";
-import { detached, memoryOf, type PackedMessage, packMessage, TemporaryDelivery } from "./packed-message.js";
+import { detached, memoryOf, type PackedMessage, packMessage, unpackMessage } from "./packed-message.js";
 import { type Entry, entryOf, WaitingMessages } from "./waiting-messages.js";
 
 export interface MemoryQueueOptions {
@@ -249,7 +250,7 @@ export class MemoryQueue implements AmqpQueue {
 
   #deliverHead(): Delivery {
     const entry = this.#waiting.takeHead() as Entry;
-    const delivery = new TemporaryDelivery(entry.message, entry.returns > 0);
+    const delivery = new BriefDelivery(unpackMessage(entry.message), entry.returns > 0);
     this.#held.set(delivery, entry);
     return delivery;
   }

@@ -1,7 +1,6 @@
 /** The form in which a message waits and travels between brokers. Its headers stay encoded, because a parsed table can be fifty times as large. */
 import type { AmqpMessage, MessageProperties } from "../../../../base/amqp/message.js";
 import { encodeTable, readTable } from "../../../../base/amqp/table-codec.js";
-import type { Delivery } from "../../amqp-queue.js";
 
 export interface PackedMessage {
   readonly envelope: Envelope;
@@ -44,21 +43,4 @@ function owned(bytes: Buffer): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length);
   copy.set(bytes);
   return copy;
-}
-
-const SENT: AmqpMessage = { exchange: "", routingKey: "", properties: {}, body: Buffer.alloc(0) };
-
-/** A channel may keep a delivery after its queue has ended, when no budget counts the message any more. */
-export class TemporaryDelivery implements Delivery {
-  message: AmqpMessage;
-  readonly redelivered: boolean;
-
-  constructor(message: PackedMessage, redelivered: boolean) {
-    this.message = unpackMessage(message);
-    this.redelivered = redelivered;
-  }
-
-  sent(): void {
-    this.message = SENT;
-  }
 }

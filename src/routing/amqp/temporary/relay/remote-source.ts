@@ -5,7 +5,8 @@ import { QuireError } from "../../../../base/errors.js";
 import { onAbort } from "../../../../base/on-abort.js";
 import type { SessionCall } from "../../../../security/session-call.js";
 import type { Delivery, DeliveryEvents, DeliverySource, Disposition } from "../../amqp-queue.js";
-import { type PackedMessage, TemporaryDelivery } from "../queue/packed-message.js";
+import { BriefDelivery } from "../../brief-delivery.js";
+import { type PackedMessage, unpackMessage } from "../queue/packed-message.js";
 import type { GuestLink } from "./dialer.js";
 import { ignoreNoAnswer } from "./link.js";
 import type { Note, OwnerNotes } from "./notes.js";
@@ -47,7 +48,7 @@ export class RemoteSource implements DeliverySource {
   }
 
   arrived({ tag, redelivered }: Note<OwnerNotes, "deliver">, message: PackedMessage): void {
-    this.inbox.push({ tag, delivery: new TemporaryDelivery(message, redelivered) });
+    this.inbox.push({ tag, delivery: new BriefDelivery(unpackMessage(message), redelivered) });
   }
 
   settle(deliveries: readonly Delivery[], disposition: Disposition): Promise<void> {
