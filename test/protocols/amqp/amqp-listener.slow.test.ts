@@ -36,9 +36,9 @@ test("an administrator finds a connection by its name, and closes it with 320", 
   const quire = await cluster().brokers.connect();
   const connection = await connect(`amqp://${cluster().address(2)}`, { clientProperties: { connection_name: "billing" } });
   const closed = once(connection, "close");
-  const [listed] = (await quire.connections().list()).connections.filter(({ clientId }) => clientId === "billing");
+  const [listed] = (await quire.connections().list()).items.filter(({ clientId }) => clientId === "billing");
   assert.deepEqual([listed?.protocol, listed?.nodeId], ["amqp", 2]);
   await quire.connections().close(listed?.id ?? "");
   assert.match(String((await closed)[0]), /320 .* an administrator has closed this connection/);
-  await until(async () => (await quire.connections().list()).connections.every(({ clientId }) => clientId !== "billing"));
+  await until(async () => (await quire.connections().list()).items.every(({ clientId }) => clientId !== "billing"));
 });
