@@ -35,9 +35,15 @@ export class Publishing implements PublishingPart {
   publish({ mandatory, immediate }: Method<"basic.publish">, given: AmqpMessage): Handled {
     if (immediate) throw new AmqpException("NOT_IMPLEMENTED", "immediate=true");
     const message = this.#withReplyAddress(given);
-    const { call, router } = this.#begin();
+    const { call } = this.#begin();
     const turn = call.isLimited() ? call.turn(usageOf(message)) : undefined;
-    if (turn !== undefined) this.#port.hold(turn);
+    if (turn === undefined) return this.#route(message, mandatory);
+    this.#port.hold(turn);
+    return turn.then(() => this.#route(message, mandatory));
+  }
+
+  #route(message: AmqpMessage, mandatory: boolean): Handled {
+    const { call, router } = this.#begin();
     const routed = router.route(message);
     if (!(routed instanceof Promise)) return this.#accept(routed, mandatory);
     return routed.then((late) => {
