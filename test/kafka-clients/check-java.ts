@@ -3,11 +3,13 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "../../src/client/index.js";
 import { CLIENTS } from "./installations.js";
-import { type RunTool, startJava, startTools, TOOLS } from "./java.js";
+import { startJava } from "../support/outside-clients/start-java.js";
+import { type RunTool, startTools, TOOLS } from "./java.js";
 import { createUser, javaLogin, MECHANISMS, PASSWORD } from "./logins.js";
 import { checkCopy, type Driver, nameOf, runPipeline } from "./pipeline.js";
 import { outputProgress } from "./progress.js";
-import { CLIENT_FOLDER, type Stage, stageTest } from "./stage.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
+import { type Stage, stageTest } from "./stage.js";
 
 const IS_3_9 = CLIENT_FOLDER === CLIENTS["java-3.9"].folder;
 const [ACL_COMMAND, CONFIG_COMMAND] = IS_3_9 ? ["kafka.admin.AclCommand", "kafka.admin.ConfigCommand"] : ["AclCommand", "ConfigCommand"];

@@ -5,7 +5,8 @@ import kafkajs from "kafkajs";
 import { freePorts } from "../../src/local-cluster/free-ports.js";
 import { runQuire } from "../support/run-quire.js";
 import { WAIT_MS_MAX } from "../support/until.js";
-import { type RunTool, startJava, startTools } from "./java.js";
+import { startJava } from "../support/outside-clients/start-java.js";
+import { type RunTool, startTools } from "./java.js";
 import { COMPRESSIONS } from "./pipeline.js";
 import { type Stage, stageTest } from "./stage.js";
 

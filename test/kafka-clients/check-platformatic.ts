@@ -1,6 +1,7 @@
 import { sourceOf } from "./installations.js";
 import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
-import { CLIENT_FOLDER, stageTest } from "./stage.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
+import { stageTest } from "./stage.js";
 
 const driver: Driver = (stage, command, task) =>
   stage.start(nameOf(command, task), [process.execPath, sourceOf("node/platformatic-driver.mjs"), ...driverArguments(command, task)], { cwd: CLIENT_FOLDER });

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { sourceOf } from "./installations.js";
 import { createUser, librdkafkaLogin, MECHANISMS } from "./logins.js";
 import { COMPRESSIONS, type Driver, driverArguments, KEY, nameOf, runPipeline, untilShared } from "./pipeline.js";
-import { CLIENT_FOLDER, stageTest } from "./stage.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
+import { stageTest } from "./stage.js";
 
 const driver: Driver = (stage, command, task) =>
   stage.start(nameOf(command, task), ["python3", sourceOf("python/driver.py"), ...driverArguments(command, task)], { env: { PYTHONPATH: CLIENT_FOLDER } });

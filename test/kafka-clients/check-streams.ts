@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { text } from "../../src/client/index.js";
-import { startJava } from "./java.js";
+import { startJava } from "../support/outside-clients/start-java.js";
 import { assertSame } from "./pipeline.js";
 import { commitProgress, outputProgress } from "./progress.js";
 import { stageTest } from "./stage.js";

@@ -1,0 +1,9 @@
+import { fileURLToPath } from "node:url";
+import { stageTest } from "./stage.js";
+import { type Driver, SURVIVES, survive } from "./survive.js";
+
+const PROGRAM = fileURLToPath(new URL("node/amqplib-driver.js", import.meta.url));
+
+const driver: Driver = (stage, command, args) => stage.start(command, [process.execPath, PROGRAM, command, ...args]);
+
+stageTest(SURVIVES, (stage) => survive(stage, driver));

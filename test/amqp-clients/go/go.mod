@@ -1,0 +1,5 @@
+module quire/amqp-clients
+
+go 1.26.0
+
+require github.com/rabbitmq/amqp091-go v1.17.0

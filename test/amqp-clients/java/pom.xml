@@ -1,0 +1,21 @@
+<!-- Only names the jars to download. The profile and `client.version` are given on the command line. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>quire</groupId>
+  <artifactId>amqp-clients-test</artifactId>
+  <version>1</version>
+  <profiles>
+    <profile>
+      <id>spring-rabbit</id>
+      <dependencies>
+        <dependency><groupId>org.springframework.amqp</groupId><artifactId>spring-rabbit</artifactId><version>${client.version}</version></dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <id>perf-test</id>
+      <dependencies>
+        <dependency><groupId>com.rabbitmq</groupId><artifactId>perf-test</artifactId><version>${client.version}</version></dependency>
+      </dependencies>
+    </profile>
+  </profiles>
+</project>
