@@ -107,6 +107,6 @@ export function createRouting(
     writer: new Writer({ ...writes, view, clock, dataPlane, takeProducerId: () => producerIds.take(WRITER_OWNER) }),
   };
   const producerIds = new ProducerIds(routing);
-  const amqp = createAmqpRouting(routing);
+  const amqp = createAmqpRouting(routing, producerIds);
   return routing;
 }

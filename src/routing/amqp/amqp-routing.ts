@@ -1,6 +1,8 @@
 import { queueRulesOf, queueTypeOf } from "../../base/amqp/queue-rules.js";
 import type { AmqpChange, AmqpView } from "../../cluster/amqp-info.js";
 import type { Routing } from "../routing.js";
+import type { IdSource } from "../transactions/transaction-steps.js";
+import { AmqpTransactions } from "./amqp-transactions.js";
 import type { StoredTopology, TemporaryQueues } from "./temporary/temporary-port.js";
 import { createTemporaryQueues } from "./temporary/temporary-queues.js";
 import { LocalTopology } from "./topology/local-topology.js";
@@ -10,11 +12,12 @@ import type { Topology } from "./topology-port.js";
 export interface AmqpRouting {
   readonly topology: Topology;
   readonly temporary: TemporaryQueues;
+  readonly transactions: AmqpTransactions;
 }
 
-export function createAmqpRouting(routing: Routing): AmqpRouting {
+export function createAmqpRouting(routing: Routing, producerIds: IdSource): AmqpRouting {
   const temporary = createTemporaryQueues(routing, storedTopologyOf(routing.view.amqp));
-  return { topology: new LocalTopology(routing, temporary), temporary };
+  return { topology: new LocalTopology(routing, temporary), temporary, transactions: new AmqpTransactions(routing, producerIds) };
 }
 
 const concernsTemporaryQueues = (change: AmqpChange): boolean =>
