@@ -72,6 +72,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   // The relay of temporary queues fills both directions too.
   const relayStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
   const routing = createRequestRouting(context, { view, controlPlane, dataPlane, coordinator, peerStreams, relayStreams });
+  observer?.routed?.(routing);
   const statistics = createStatistics(context, { view, replicas, dataPlane, routing, clientServer: () => clientServer });
   const guards = createClientGuards(context, routing);
   const clientServer: PublicServer = createClientServer(context, { routing, tunnelStreams, controlPlane, statistics, ...guards });

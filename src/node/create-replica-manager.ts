@@ -6,6 +6,7 @@ import type { Reconciler } from "../cluster/reconciler.js";
 import type { PeerNetwork } from "../links/peer-network.js";
 import { LocalReplicaManager, type ReplicaManagerOptions } from "../replica/replica-manager.js";
 import type { Replica } from "../replica/replica-ports.js";
+import type { Routing } from "../routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import { stateMachines } from "./state-machines.js";
 
@@ -14,6 +15,8 @@ export interface ReplicaManagerObserver {
   /** Returns a copy of the replica manager's options, in which the ports also report their calls to the simulation. */
   decorate(options: ReplicaManagerOptions): ReplicaManagerOptions;
   created(replicas: LocalReplicaManager): void;
+  /** Lets a scenario make requests without a protocol. */
+  routed?(routing: Routing): void;
 }
 
 interface ReplicaManagerParts {

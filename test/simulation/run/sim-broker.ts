@@ -6,6 +6,7 @@ import type { Config } from "../../../src/config/settings.js";
 import { type RunningBroker, startBroker } from "../../../src/node/broker.js";
 import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";
 import type { LocalReplicaManager } from "../../../src/replica/replica-manager.js";
+import type { Routing } from "../../../src/routing/routing.js";
 import { listenerFlags } from "../../../src/testing/broker-configs.js";
 import { Machine } from "../../../src/testing/kernel/machine.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
@@ -62,6 +63,7 @@ export class SimBroker {
   /** The machine is not in use: before its broker joins, and after its removal. */
   isOff: boolean;
   replicas: LocalReplicaManager | undefined;
+  routing: Routing | undefined;
   readonly #options: SimBrokerOptions;
   #config: Config;
   #running: RunningBroker | undefined;
@@ -105,14 +107,18 @@ export class SimBroker {
       onEnd(this, reason);
       process.die();
     };
+    const routed = (routing: Routing): void => {
+      if (this.process === process) this.routing = routing;
+    };
     const launch = async (): Promise<void> => {
+      const observed = observer.observe(process, this.disk, (replicas) => {
+        if (this.process === process) this.replicas = replicas;
+      });
       const running = await startBroker(this.#config, {
         ports,
         logger: traceLogger(process.world, process.name),
         signal: stopping.signal,
-        observer: observer.observe(process, this.disk, (replicas) => {
-          if (this.process === process) this.replicas = replicas;
-        }),
+        observer: Object.assign(observed, { routed }),
       });
       if (this.process !== process) return;
       this.#running = running;
@@ -140,6 +146,7 @@ export class SimBroker {
     if (this.process !== process) return;
     this.process = undefined;
     this.replicas = undefined;
+    this.routing = undefined;
     this.#running = undefined;
     this.#options.onDeath(this);
   }

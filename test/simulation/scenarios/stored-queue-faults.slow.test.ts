@@ -1,0 +1,106 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { atEveryStep, STEP_FAULTS } from "./every-step.js";
+import { MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
+import { call, type ScenarioConsumer, ScenarioQueue, type Seen } from "./stored-queue-support.js";
+
+const MESSAGES = 24;
+/** The queue then has the leader of the scenario's topic. */
+const ADOPTED = { "x-quire-topic": "jobs" };
+
+for (const fault of STEP_FAULTS) {
+  test(`${fault.action} the ${fault.victim} at any step: no message is lost, and none is repeated without redelivered`, () =>
+    atEveryStep({ ...fault, stride: 41 }, async ({ scenario, leader, accepting, underFault }) => {
+      const queue = await ScenarioQueue.declare(scenario, "q", ADOPTED);
+      const third = scenario.brokers.find((broker) => broker !== leader && broker !== accepting) ?? assert.fail();
+      const all: Seen[] = [];
+      const handle = async (seen: Seen) => {
+        all.push(seen);
+        await scenario.sleep(10);
+        return seen.value % 8 === 3 && !seen.redelivered ? "requeue" : "ack";
+      };
+      const consumers: ScenarioConsumer[] = [];
+      for (const broker of [leader, accepting, third]) consumers.push(await queue.consume(broker, { prefetch: 2, handle }));
+      await underFault(async () => {
+        for (const value of numbers(MESSAGES / 4)) await queue.publish(numbers(4).map((at) => 4 * value + at), { through: third });
+        await scenario.until(() => new Set(all.map(({ value }) => value)).size === MESSAGES);
+      });
+      await scenario.until(async () => {
+        const { ready, unacknowledged } = await queue.on(third).count(call);
+        return ready + unacknowledged === 0;
+      });
+
+      const firsts = all.filter(({ redelivered }) => !redelivered).map(({ value }) => value);
+      assert.equal(new Set(firsts).size, firsts.length, `${firsts}`);
+      assert.deepEqual(consumers[2]?.ends, []);
+      if (fault.victim === "leader") assert.deepEqual(consumers[1]?.ends, []);
+    }));
+}
+
+test("consumers keep the messages whose leases a killed leader has not committed, and go on within 500 ms", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    const [near, far] = queue.followers;
+    const idle = await queue.consume(near, { priority: -1 });
+    const holder = await queue.consume(far, { prefetch: 2 });
+    await queue.publish([0]);
+    await scenario.sleep(SECOND_MS);
+    await queue.publish([1], { through: far });
+    while (holder.seen.length < 2) await scenario.sleep(1);
+    const { leader } = queue;
+    const group = leader?.routing?.queues.all[0]?.dispatchers.get(0)?.state;
+    assert.equal(group?.leased.size, 1, "the second message is sent before its lease is committed");
+
+    leader?.process?.die();
+    const diedMs = scenario.nowMs;
+    await queue.publish([2], { through: far });
+    while (idle.seen.length === 0) await scenario.sleep(1);
+
+    assert.ok(scenario.nowMs - diedMs < 500, `${scenario.nowMs - diedMs} ms`);
+    await scenario.sleep(MINUTE_MS);
+    await holder.settle("ack");
+    assert.deepEqual([holder.values, idle.values, holder.ends], [[0, 1], [2], []]);
+    assert.deepEqual(await queue.on(far).count(call), { ready: 0, unacknowledged: 1, consumers: 2 });
+  }));
+
+test("a message that only a consumer on the killed leader has seen is redelivered, and the backlog far behind it is not", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    const { leader = assert.fail(), followers } = queue;
+    await queue.publish(numbers(30));
+    const consumer = await queue.consume(leader, { prefetch: 1 });
+    await scenario.sleep(SECOND_MS);
+    void consumer.settle("ack");
+    while (consumer.seen.length < 2) await scenario.sleep(1);
+
+    leader.process?.die();
+    await scenario.sleep(4 * SECOND_MS);
+
+    const seen = await queue.getAll(followers[0]);
+    assert.equal(seen.find(({ value }) => value === 1)?.redelivered, true);
+    assert.ok(seen.every(({ value, redelivered }) => value < 10 || !redelivered));
+  }));
+
+test("an idle consumer rests, and gets the next message at once", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    const consumer = await queue.consume(queue.followers[0]);
+    await scenario.sleep(2 * MINUTE_MS);
+    await queue.publish([1]);
+    await scenario.sleep(50);
+    assert.deepEqual([consumer.values, consumer.ends], [[1], []]);
+  }));
+
+test("a consumer of an adopted topic gets the messages of all partitions, one at a time", () =>
+  Scenario.run(
+    async (scenario, { topic }) => {
+      const queue = await ScenarioQueue.declare(scenario, "q", ADOPTED);
+      const consumer = await queue.consume(queue.followers[0], { prefetch: 1, exclusive: true, handle: async () => "ack" });
+      await Promise.all(numbers(9).map((value) => topic.send(value, { partition: value % 3 })));
+      await scenario.until(() => consumer.seen.length === 9, 2 * SECOND_MS);
+      await consumer.subscription.close();
+      await topic.send(9, { partition: 2 });
+      assert.equal((await queue.getAll()).length, 1);
+    },
+    { partitions: 3 },
+  ));
