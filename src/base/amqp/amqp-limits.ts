@@ -28,6 +28,10 @@ export const amqpLimits = {
   /** The time for which a request about a stored queue waits for a leader, and a leader for the next message of a get. */
   leaderWaitMs: 30_000,
   getWaitMs: 5_000,
+  /** The time for which an ending consumer waits for each answer of a leader. */
+  leaveWaitMs: 5_000,
+  /** The time for which deliveries wait for a consumer whose room has shrunk. */
+  surplusMs: 100,
   /** The time for which a count, a get or a purge waits for the end of the transactions that it finds open. */
   markerWaitMs: 1_000,
   /** The messages of a stored queue that have been requeued. It exceeds the histories of as many jobs as can be leased. */

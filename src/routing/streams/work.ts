@@ -16,10 +16,12 @@ import type { WorkReport } from "./work/work-channel.js";
 import type { WorkLink } from "./work/work-link.js";
 import { WorkLinks, type WorkRouting } from "./work/work-links.js";
 
-/** A worker as its protocol presents it. It never gets more jobs than its `room`. `end` is called at most once, and nothing is called after it or after `close`. */
+/** A worker as its protocol presents it. It gets no more jobs than its `room`. `end` is called at most once, and nothing is called after it or after `close`. */
 export interface WorkTaker extends Pick<Taker, "workerId" | "description" | "leaseMs" | "room" | "deliver" | "revoke" | "end"> {
   /** Whether the client reads too slowly. It then gets only the jobs that are on their way already. */
   readonly isCongested?: boolean;
+  /** Whether the worker also takes the jobs that were on their way when its room shrank. Releasing them would let later ones overtake them. */
+  readonly takesSurplus?: boolean;
   /** The jobs that the worker still has from an earlier connection with the same id, each lease and job once. Its other jobs are released. */
   readonly held?: readonly LeasedOffsets[];
   /** A link was opened, or a partition has a new leader. Settlements that are made now reach the leader before any credit. */
@@ -260,7 +262,7 @@ class RelayedWork implements Work {
     const nowMs = this.#routing.clock.monotonicMs();
     // A lease that was long on its way may have ended. One of an overdue leader may find its room taken.
     const isValid = !this.#held.hasEndedUnreceived(lease) && link.isConfirmed(nowMs);
-    if (!isValid || !this.#isOpen || lease.offsets.length > taker.room) return this.#giveBack(lease, "release");
+    if (!isValid || !this.#isOpen || (lease.offsets.length > taker.room && taker.takesSurplus !== true)) return this.#giveBack(lease, "release");
     this.#held.add(lease, link);
     this.#links.served(link, lease);
     this.#outflow.sent(lease.offsets.length, lease.records.length);

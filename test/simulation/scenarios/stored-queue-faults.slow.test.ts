@@ -104,3 +104,19 @@ test("a consumer of an adopted topic gets the messages of all partitions, one at
     },
     { partitions: 3 },
   ));
+
+test("a consumer whose room vanishes again and again gets the messages in order, and none as redelivered", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    const consumer = await queue.consume(queue.followers[0]);
+    for (const [value, congestedMs] of [...numbers(20), 90, 100, 110, 120, 300].entries()) {
+      consumer.isCongested = true;
+      const published = queue.publish([2 * value]).then(() => queue.publish([2 * value + 1]));
+      await scenario.sleep(congestedMs);
+      consumer.isCongested = false;
+      consumer.subscription.offer();
+      await published;
+      await scenario.until(() => consumer.seen.length === 2 * value + 2, SECOND_MS);
+    }
+    assert.deepEqual([consumer.values, consumer.seen.some(({ redelivered }) => redelivered)], [numbers(50), false]);
+  }));

@@ -115,6 +115,7 @@ export class ScenarioConsumer implements QueueConsumer {
   /** The reasons of `lost` and `cancelled`. */
   readonly ends: string[] = [];
   subscription!: Subscription;
+  isCongested = false;
   readonly #options: ConsumerOptions;
 
   constructor(options: ConsumerOptions) {
@@ -124,7 +125,7 @@ export class ScenarioConsumer implements QueueConsumer {
   }
 
   get room(): number {
-    return (this.#options.prefetch ?? 1_000) - this.unsettled.length;
+    return this.isCongested ? 0 : (this.#options.prefetch ?? 1_000) - this.unsettled.length;
   }
 
   get values(): number[] {

@@ -7,6 +7,7 @@ import type { SessionCall } from "../../../security/session-call.js";
 import type { Delivery, Disposition, QueueConsumer, Subscription } from "../amqp-queue.js";
 import { isGone, type QueueLeaders } from "./queue-leaders.js";
 import { StoredWorker, type WorkerUser } from "./stored-worker.js";
+import { Surplus } from "./surplus.js";
 
 /** A consumer of a stored queue: a worker that has joined the consumers of each partition. */
 export class StoredSubscription implements Subscription, WorkerUser {
@@ -15,6 +16,7 @@ export class StoredSubscription implements Subscription, WorkerUser {
   readonly #consumer: QueueConsumer;
   readonly #priority: number;
   readonly #worker: StoredWorker;
+  readonly #surplus: Surplus;
   #phase: "joining" | "joined" | "consuming" | "cancelled" = "joining";
   /** The last request to join. A leave must not overtake it. */
   #joined: Promise<unknown> = Promise.resolve();
@@ -26,6 +28,7 @@ export class StoredSubscription implements Subscription, WorkerUser {
     this.#consumer = consumer;
     this.#priority = integerOf(fieldOf(consumer.arguments, "x-priority")) ?? 0;
     this.#worker = new StoredWorker(queue, this, call);
+    this.#surplus = new Surplus(consumer, this.#worker, queue.routing.clock);
   }
 
   /** @throws QuireError EXCLUSIVE_CONSUMER, PRECONDITION_FAILED, QUEUE_NOT_FOUND */
@@ -47,11 +50,12 @@ export class StoredSubscription implements Subscription, WorkerUser {
   }
 
   get room(): number {
-    return this.#phase === "consuming" ? this.#consumer.room : 0;
+    return this.#phase === "consuming" ? this.#surplus.room : 0;
   }
 
   offer(): void {
     if (this.#phase === "joined") this.#phase = "consuming";
+    this.#surplus.passOn();
     this.#worker.work.offer();
   }
 
@@ -66,7 +70,7 @@ export class StoredSubscription implements Subscription, WorkerUser {
   /** The messages that are on their way return before the consumer leaves, so that a successor gets them in order. */
   async cancel(): Promise<void> {
     this.#endDeliveries();
-    this.#left ??= this.#worker.work.until("quiet", amqpLimits.leaderWaitMs).then(() => this.#leave());
+    this.#left ??= this.#worker.work.until("quiet", amqpLimits.leaveWaitMs).then(() => this.#leave());
     await this.#left;
     if (this.#worker.holdsNothing) void this.close();
   }
@@ -78,7 +82,7 @@ export class StoredSubscription implements Subscription, WorkerUser {
   }
 
   deliver(deliveries: readonly Delivery[]): void {
-    this.#consumer.deliver(deliveries);
+    this.#surplus.add(deliveries);
   }
 
   /** The leader may have removed a consumer that it did not reach, and a new partition does not know it yet. */
@@ -133,7 +137,7 @@ export class StoredSubscription implements Subscription, WorkerUser {
     const left = this.#joined.then(() => this.#queue.askAll({ kind: "leave", worker }, signal, Number.POSITIVE_INFINITY));
     // The requests go on until the worker has stopped. After that, the leader removes the consumer by itself.
     await new Promise<void>((resolve) => {
-      const timer = this.#queue.routing.clock.after(amqpLimits.leaderWaitMs, resolve);
+      const timer = this.#queue.routing.clock.after(amqpLimits.leaveWaitMs, resolve);
       const done = (): void => {
         timer.cancel();
         resolve();
@@ -151,6 +155,7 @@ export class StoredSubscription implements Subscription, WorkerUser {
 
   #endDeliveries(): void {
     this.#phase = "cancelled";
+    this.#surplus.close();
     this.#worker.work.offer();
   }
 

@@ -2,6 +2,7 @@ import { amqpLimits } from "../../../base/amqp/amqp-limits.js";
 import { describeObject } from "../../../base/amqp/amqp-refusals.js";
 import { amqpWorkerId } from "../../../base/amqp/worker-id.js";
 import { QuireError } from "../../../base/errors.js";
+import { limits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
 import type { LeaseDelivery, LeasedOffsets, Outcome } from "../../../broker/queues/queues-port.js";
 import { termOfLease } from "../../../broker/queues/state/lease-id.js";
@@ -18,7 +19,7 @@ const OUTCOMES = { ack: "done", requeue: "retry", reject: "deadLetter", release:
 export interface WorkerUser {
   readonly description: string;
   readonly room: number;
-  /** If true, the leaders get no credit, and send only the messages that are asked for. */
+  /** If true, the leaders get no credit, and send only the messages that are asked for. Otherwise `deliver` may exceed a room that has shrunk. */
   readonly asksForEach: boolean;
   deliver(deliveries: readonly Delivery[]): void;
   /** A leader or a link has changed. */
@@ -64,7 +65,7 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   }
 
   get description(): string {
-    return this.#user.description.slice(0, 249);
+    return this.#user.description.slice(0, limits.topicNameLength);
   }
 
   get room(): number {
@@ -72,7 +73,11 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   }
 
   get isCongested(): boolean {
-    return this.#user.asksForEach;
+    return this.#user.asksForEach || this.#user.room === 0;
+  }
+
+  get takesSurplus(): boolean {
+    return !this.#user.asksForEach;
   }
 
   get holdsNothing(): boolean {
@@ -132,7 +137,7 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     await Promise.resolve();
     const requeued = Promise.all(this.#held.all.map((lease) => this.#send(lease, this.#held.remove(lease, [...lease.offsets]), "retry")));
     void this.#queue.track(requeued, true);
-    await this.work.until("quiet", amqpLimits.leaderWaitMs);
+    await this.work.until("quiet", amqpLimits.leaveWaitMs);
   }
 
   /** The worker must hold nothing, because its remaining jobs would count as never delivered. */
