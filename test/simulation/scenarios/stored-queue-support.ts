@@ -23,6 +23,7 @@ export class ScenarioQueue {
     const queue = new ScenarioQueue(scenario, name);
     const spec = { ...queue.#at, durable: true, exclusive: false, autoDelete: false, arguments: tableOfJson(options) };
     await queue.#topology().declareQueue(spec, { call, connection: undefined });
+    await scenario.until(() => queue.leader);
     return queue;
   }
 

@@ -13,6 +13,8 @@ export class FifoLane {
   /** The other jobs, with their offsets in place of times. */
   readonly #late: DueHeap;
   readonly #tried: DueHeap;
+  /** The heap from which the last job was taken. Undefined for the list. */
+  #takenFrom: DueHeap | undefined;
   size = 0;
 
   constructor(slots: JobSlots) {
@@ -33,14 +35,16 @@ export class FifoLane {
 
   add(slot: number, isTried: boolean, wasDelayed: boolean): void {
     const offset = this.#slots.offsets[slot] as number;
-    if (isTried || (offset < this.#lastOffset && !wasDelayed)) return this.putBack(slot, isTried);
+    this.size += 1;
+    if (isTried || (offset < this.#lastOffset && !wasDelayed)) return (isTried ? this.#tried : this.#late).push(offset, slot);
     this.#list = this.#slots.withLast(this.#list, slot);
     this.#lastOffset = Math.max(this.#lastOffset, offset);
-    this.size += 1;
   }
 
-  putBack(slot: number, isTried: boolean): void {
-    (isTried ? this.#tried : this.#late).push(this.#slots.offsets[slot] as number, slot);
+  /** Makes the job that `take` has just returned the next one again. */
+  putBack(slot: number): void {
+    if (this.#takenFrom === undefined) this.#list = this.#slots.withFirst(this.#list, slot);
+    else this.#takenFrom.push(this.#slots.offsets[slot] as number, slot);
     this.size += 1;
   }
 
@@ -48,8 +52,8 @@ export class FifoLane {
   take(isTriedOnly: boolean): number {
     const { firstOffset } = this;
     this.size -= 1;
-    if (isTriedOnly || this.#tried.firstMs === firstOffset) return this.#tried.pop();
-    if (this.#late.firstMs === firstOffset) return this.#late.pop();
+    this.#takenFrom = isTriedOnly || this.#tried.firstMs === firstOffset ? this.#tried : this.#late.firstMs === firstOffset ? this.#late : undefined;
+    if (this.#takenFrom !== undefined) return this.#takenFrom.pop();
     const slot = this.#slots.first(this.#list);
     this.#list = this.#slots.withoutFirst(this.#list);
     return slot;
