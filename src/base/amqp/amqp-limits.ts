@@ -24,7 +24,7 @@ export const amqpLimits = {
   goneTicks: 2,
   unreachableTicks: 8,
   /** The time for which a new leader waits for consumers that may hold uncommitted leases. */
-  reclaimMs: 200,
+  reclaimMs: 150,
   /** The time for which a request about a stored queue waits for a leader, and a leader for the next message of a get. */
   leaderWaitMs: 30_000,
   getWaitMs: 5_000,

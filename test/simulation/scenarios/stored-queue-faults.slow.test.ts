@@ -22,7 +22,11 @@ for (const fault of STEP_FAULTS) {
       const consumers: ScenarioConsumer[] = [];
       for (const broker of [leader, accepting, third]) consumers.push(await queue.consume(broker, { prefetch: 2, handle }));
       await underFault(async () => {
-        for (const value of numbers(MESSAGES / 4)) await queue.publish(numbers(4).map((at) => 4 * value + at), { through: third });
+        for (const value of numbers(MESSAGES / 4))
+          await queue.publish(
+            numbers(4).map((at) => 4 * value + at),
+            { through: third },
+          );
         await scenario.until(() => new Set(all.map(({ value }) => value)).size === MESSAGES);
       });
       await scenario.until(async () => {

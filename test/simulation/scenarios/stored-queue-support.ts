@@ -51,7 +51,10 @@ export class ScenarioQueue {
     await this.#topology().deleteQueue(this.#at, { ifUnused: false, ifEmpty: false }, { call, connection: undefined });
   }
 
-  async publish(values: readonly number[], { priority, delayMs = 0, through }: { priority?: number; delayMs?: number; through?: SimBroker } = {}): Promise<void> {
+  async publish(
+    values: readonly number[],
+    { priority, delayMs = 0, through }: { priority?: number; delayMs?: number; through?: SimBroker } = {},
+  ): Promise<void> {
     const properties = priority === undefined ? {} : { priority };
     const messages = values.map((value) => ({ message: { exchange: "", routingKey: this.#at.name, properties, body: Buffer.from(String(value)) }, delayMs }));
     assert.deepEqual([...(await this.on(through).publish(messages, call))], []);

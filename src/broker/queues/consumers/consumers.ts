@@ -158,10 +158,10 @@ export class Consumers {
     });
   }
 
+  /** A consumer that is connected already takes the whole time: its reclaim was refused, and is repeated after a pause. */
   #awaitConsumers(): void {
-    const { group, partition } = this.#parts;
-    const { view, clock } = partition.services;
-    const workers = new Set([...this.#state.consumers.keys()].filter((id) => group.takerOf(id) === undefined && view.isAlive(brokerOfWorker(id) ?? view.self)));
+    const { view, clock } = this.#parts.partition.services;
+    const workers = new Set([...this.#state.consumers.keys()].filter((id) => view.isAlive(brokerOfWorker(id) ?? view.self)));
     if (workers.size > 0) this.#awaited = { workers, timer: clock.after(amqpLimits.reclaimMs, () => this.#stopAwaiting()) };
   }
 
