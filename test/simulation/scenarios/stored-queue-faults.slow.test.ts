@@ -41,31 +41,33 @@ for (const fault of STEP_FAULTS) {
     }));
 }
 
-test("consumers keep the messages whose leases a killed leader has not committed, and go on within 500 ms", () =>
-  Scenario.run(async (scenario) => {
-    const queue = await ScenarioQueue.declare(scenario, "q");
-    const [near, far] = queue.followers;
-    const idle = await queue.consume(near, { priority: -1 });
-    const holder = await queue.consume(far, { prefetch: 2 });
-    await queue.publish([0]);
-    await scenario.sleep(SECOND_MS);
-    await queue.publish([1], { through: far });
-    while (holder.seen.length < 2) await scenario.sleep(1);
-    const { leader } = queue;
-    const group = leader?.routing?.queues.all[0]?.dispatchers.get(0)?.state;
-    assert.equal(group?.leased.size, 1, "the second message is sent before its lease is committed");
+// In one of the two runs, the holder is on the next leader.
+for (const at of [0, 1])
+  test(`a consumer on follower ${at} keeps a message whose lease the killed leader has not committed, and the queue goes on within 500 ms`, () =>
+    Scenario.run(async (scenario) => {
+      const queue = await ScenarioQueue.declare(scenario, "q");
+      const [near, far] = at === 0 ? queue.followers : (queue.followers.reverse() as typeof queue.followers);
+      const idle = await queue.consume(near, { priority: -1 });
+      const holder = await queue.consume(far, { prefetch: 2 });
+      await queue.publish([0]);
+      await scenario.sleep(SECOND_MS);
+      await queue.publish([1], { through: far });
+      while (holder.seen.length < 2) await scenario.sleep(1);
+      const { leader } = queue;
+      const group = leader?.routing?.queues.all[0]?.dispatchers.get(0)?.state;
+      assert.equal(group?.leased.size, 1, "the second message is sent before its lease is committed");
 
-    leader?.process?.die();
-    const diedMs = scenario.nowMs;
-    await queue.publish([2], { through: far });
-    while (idle.seen.length === 0) await scenario.sleep(1);
+      leader?.process?.die();
+      const diedMs = scenario.nowMs;
+      await queue.publish([2], { through: far });
+      while (idle.seen.length === 0) await scenario.sleep(1);
 
-    assert.ok(scenario.nowMs - diedMs < 500, `${scenario.nowMs - diedMs} ms`);
-    await scenario.sleep(MINUTE_MS);
-    await holder.settle("ack");
-    assert.deepEqual([holder.values, idle.values, holder.ends], [[0, 1], [2], []]);
-    assert.deepEqual(await queue.on(far).count(call), { ready: 0, unacknowledged: 1, consumers: 2 });
-  }));
+      assert.ok(scenario.nowMs - diedMs < 500, `${scenario.nowMs - diedMs} ms`);
+      await scenario.sleep(MINUTE_MS);
+      await holder.settle("ack");
+      assert.deepEqual([holder.values, idle.values, holder.ends], [[0, 1], [2], []]);
+      assert.deepEqual(await queue.on(far).count(call), { ready: 0, unacknowledged: 1, consumers: 2 });
+    }));
 
 test("a message that only a consumer on the killed leader has seen is redelivered, and the backlog far behind it is not", () =>
   Scenario.run(async (scenario) => {
