@@ -14,6 +14,8 @@ export const limits = {
   batchBytes: 2 * MIB,
   /** The highest `recordBytesMax` of a topic: a value of 16 MiB, and room for a key and headers. */
   largeRecordBytes: 17 * MIB,
+  /** Maximum size of a record without its value. Filters examine these bytes without a pause, and each header becomes an object. */
+  keyAndHeadersBytes: 2 * MIB,
   /** Maximum size of the body of a batch in any topic. */
   largeBatchBytes: 17 * MIB + KIB,
   /** Maximum size of a message that contains a large batch, from or to a client or a broker. */
@@ -204,6 +206,10 @@ export const writeLimits = {
   sharedBatchBytes: MIB,
   /** Size of a partition's queue above which its writers wait. */
   queueBytes: 4 * MIB,
+  /** Size of the large writes in all queues above which a session that ends takes its unsent records with it. */
+  largeBytes: 64 * MIB,
+  /** Size of the large writes in all queues above which further ones are refused. Protocols stop reading long before. */
+  largeBytesMax: 256 * MIB,
   /** Maximum number of writes of one connection or stream that wait behind an earlier one. */
   waitingPerSession: 10_000,
   /** An unused queue is freed after one to two of these periods. */

@@ -15,6 +15,7 @@ import type { Copies } from "./copies/copies-port.js";
 import type { GroupOffsets } from "./group-offsets/group-offsets-port.js";
 import type { LocalKafkaGroups } from "./kafka-groups/local-kafka-groups.js";
 import type { RecordSelector } from "./read/record-selector.js";
+import type { ProduceAdmission } from "./write/produce-admission.js";
 
 /** A batch to be written, before `checkBatch` has checked it. */
 export interface OfferedBatch extends Omit<RecordBatchHeader, "compression" | "crc32"> {
@@ -180,6 +181,8 @@ export interface DataPlane extends GroupOffsets, Copies {
    * cancels the call.
    */
   onDrain(run: () => void): () => void;
+  /** The same three members for large batches, which they do not cover. The sizes are those at the time of the access. See `fullAdmissionFor`. */
+  readonly largeAdmission: ProduceAdmission;
   fetch(request: FetchRequest, signal: AbortSignal): Promise<FetchResult>;
   /** Returns an object for the successive fetches of one consumer. */
   multiFetcher(): MultiFetcher;

@@ -51,6 +51,7 @@ import { proposeTrim, trim, untilMarked } from "./retention/trim.js";
 import { LocalTransactions } from "./transactions/local-transactions.js";
 import type { TransactionOptions } from "./transactions/transaction-services.js";
 import { InflightBytes } from "./write/inflight-bytes.js";
+import type { ProduceAdmission } from "./write/produce-admission.js";
 import { checkRoom, type ProduceOptions, produce } from "./write/produce.js";
 import { produceInTransaction } from "./write/produce-in-transaction.js";
 
@@ -147,6 +148,11 @@ export class LocalDataPlane implements DataPlane {
 
   onDrain(run: () => void): () => void {
     return this.#inflight.onDrain(run);
+  }
+
+  get largeAdmission(): ProduceAdmission {
+    const { large } = this.#inflight;
+    return { inflightBytes: large.bytes, inflightBytesMax: large.max, onDrain: (run) => large.onDrain(run) };
   }
 
   produce(request: ProduceRequest, done: (outcome: ProduceResult | Error) => void): Term | undefined {

@@ -1,3 +1,4 @@
+import { limits as sizeLimits } from "../base/limits.js";
 import { abortable } from "../base/waiting.js";
 import type { Admin } from "./admin/admin.js";
 import type { CreateTopicOptions, DescribeTopicOptions, PartitionDescription, TopicDescription, UpdateTopicOptions } from "./admin/topic-description.js";
@@ -116,6 +117,12 @@ export class Topic<Value, Input = Value> {
   /** @internal */
   get clusterId(): string {
     return this.#parts.metadata.cache.clusterId;
+  }
+
+  /** The largest record that the topic accepts if it asks for large ones, and else the highest limit of the brokers. Undefined until the topic is known. @internal */
+  get recordBytesMax(): number | undefined {
+    const route = this.#parts.metadata.cache.topic(this.name);
+    return route && Math.max(route.recordBytesMax ?? 0, sizeLimits.recordBytes);
   }
 
   /** Returns this topic with a serializer that writes no value. @internal */

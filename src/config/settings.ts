@@ -177,14 +177,14 @@ export const settings = {
     default: limits.recordBytes,
     min: KIB,
     max: limits.recordBytes,
-    doc: "Maximum size of a record, including its key and headers.",
+    doc: "Maximum size of a record, including its key and headers, unless its topic sets recordBytesMax.",
   }),
   "produce.batchBytesMax": bytes({ default: limits.batchBytes, min: 2 * KIB, max: limits.batchBytes, doc: "Maximum size of a batch of records." }),
   "produce.inflightBytesMax": bytes({
     default: 16 * MIB,
     min: 4 * MIB,
     max: 4 * GIB,
-    doc: "Maximum total size of the batches that this broker has accepted from producers. A batch counts until it is committed or has failed. Above this limit, producers wait. Records of Send streams that wait for their leaders have a separate limit of the same size.",
+    doc: "Maximum total size of the batches that this broker has accepted from producers. A batch counts until it is committed or has failed. Above this limit, producers wait. Records of Send streams that wait for their leaders have a separate limit of the same size, and batches above 2 MiB one of twice the size.",
   }),
   "producers.expireMs": duration({
     default: 7 * DAY_MS,

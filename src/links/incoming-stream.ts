@@ -6,6 +6,7 @@ import { connectionOf } from "../wire/server/call-connection.js";
 import { toServiceError } from "../wire/status.js";
 import { decodePeerMessage, encodePeerMessage, type Hello, type IncomingMessage } from "./peer-message-codec.js";
 import type { StreamKind } from "./peer-service.js";
+import { PieceAssembler } from "./piece-assembler.js";
 import { SnapshotAssembler } from "./snapshot-assembler.js";
 
 const HEARTBEAT_ANSWER = Buffer.alloc(0);
@@ -34,7 +35,7 @@ export interface IncomingStreamOwner {
   onClosed(stream: IncomingStream): void;
 }
 
-/** A stream that another broker has opened. Answers heartbeats, and joins the parts of large snapshots. */
+/** A stream that another broker has opened. Answers heartbeats, and joins the parts of large snapshots and appends. */
 export class IncomingStream {
   readonly kind: StreamKind;
   /** The Hello of the peer; undefined until it arrives. */
@@ -45,6 +46,7 @@ export class IncomingStream {
   #closed = false;
   #pendingAnswers = 0;
   readonly #snapshots = new SnapshotAssembler();
+  readonly #pieces = new PieceAssembler();
 
   constructor(kind: StreamKind, call: IncomingCall, owner: IncomingStreamOwner, clock: Clock, handshakeMs: number) {
     this.kind = kind;
@@ -75,7 +77,8 @@ export class IncomingStream {
       message = decodePeerMessage(bytes);
       if ((message.hello === undefined) !== (this.hello !== undefined))
         throw new QuireError("INVALID_FIELD", "a stream has one Hello, which is its first message");
-      for (const envelope of message.envelopes) {
+      const joined = message.piece && this.#pieces.accept(message.piece);
+      for (const envelope of joined === undefined ? message.envelopes : decodePeerMessage(joined).envelopes) {
         const whole = "part" in envelope ? this.#snapshots.accept(envelope) : envelope;
         if (whole !== undefined) envelopes.push(whole);
       }

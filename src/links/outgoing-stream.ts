@@ -1,16 +1,21 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../base/errors.js";
+import { LARGE_RECORDS_LEVEL } from "../base/feature-level.js";
 import { limits, MIB } from "../base/limits.js";
 import type { Clock, Timer } from "../base/ports.js";
+import { isLarge } from "../base/topics/size-limits.js";
+import type { ReplicaEnvelope } from "../replica/replica-ports.js";
 import { openBidi } from "../wire/call.js";
 import { EXPECTED_NODE, ON_TLS_HANDSHAKE, peerChannelOptions } from "../wire/channel-options.js";
 import type { Serialized } from "../wire/protobuf/message-parts.js";
 import { fromGrpcError } from "../wire/status.js";
 import type { Channel, Dial } from "../wire/transport.js";
-import { decodePeerMessage, encodePeerMessage, type Hello, PROTOCOL_VERSION } from "./peer-message-codec.js";
+import { frameOf } from "./envelope-codec.js";
+import { decodePeerMessage, encodePeerMessage, encodePeerMessageInParts, type Hello, type Parcel, PROTOCOL_VERSION, parcelsOf } from "./peer-message-codec.js";
 import { PeerOutbox } from "./peer-outbox.js";
 import { peerService, type StreamKind } from "./peer-service.js";
 import type { PeerTiming } from "./peer-timing.js";
+import { PieceQueue } from "./piece-queue.js";
 
 const OUTBOX_BYTES_MAX: Readonly<Record<StreamKind, number>> = { bulk: 32 * MIB, control: 4 * MIB };
 /** The maximum number of unanswered heartbeats. More of them would only fill the connection until the timeout. */
@@ -43,6 +48,7 @@ export interface OutgoingStreamEvents {
 /** A stream to a peer, with a connection of its own. The constructor opens both. */
 export class OutgoingStream {
   readonly outbox: PeerOutbox;
+  readonly #pieces = new PieceQueue();
   readonly #options: OutgoingStreamOptions;
   readonly #events: OutgoingStreamEvents;
   readonly #channel: Channel;
@@ -53,8 +59,8 @@ export class OutgoingStream {
   /** The number of ticks since the last heartbeat. */
   #heartbeatTicks = 0;
   readonly #heartbeatTicksMax: number;
-  /** For each unanswered heartbeat, the total size of the envelopes before it. The answer confirms that the peer has received them. */
-  readonly #heartbeats: number[] = [];
+  /** For each unanswered heartbeat, the total size of the envelopes and of the pieces before it. The answer confirms that the peer has received them. */
+  readonly #heartbeats: { readonly bytes: number; readonly pieceBytes: number }[] = [];
   #confirmedBytes = 0;
   #isConfirmationWanted = false;
   #hasTimedOut = false;
@@ -78,7 +84,12 @@ export class OutgoingStream {
     this.#call.on("data", (bytes: Buffer) => this.#received(bytes));
     this.#call.on("error", (error) => this.fail(fromGrpcError(error)));
     this.#call.on("end", () => this.fail(new QuireError("BROKER_UNREACHABLE", "the peer ended the stream")));
-    this.outbox = new PeerOutbox(OUTBOX_BYTES_MAX[options.kind], (message, taken) => this.#write(message, taken));
+    this.outbox = new PeerOutbox(OUTBOX_BYTES_MAX[options.kind], (message, taken) =>
+      this.#write(message, () => {
+        taken();
+        this.#sendPieces();
+      }),
+    );
     this.#handshake = this.#failAfter(options.timing.handshakeMs);
     this.#write(encodePeerMessage({ hello: options.hello }), () => {});
   }
@@ -93,12 +104,43 @@ export class OutgoingStream {
     return this.#hasTimedOut;
   }
 
+  /** The size of the large appends that wait. `outbox.bytes` does not include it. */
+  get largeBytes(): number {
+    return this.#pieces.bytes;
+  }
+
+  /** Queues an envelope for the next `flush`. Returns false if its queue is full. */
+  push(envelope: ReplicaEnvelope): boolean {
+    const { message } = envelope;
+    const first = message.kind === "append" ? message.entries[0] : undefined;
+    const isCut = first !== undefined && isLarge(frameOf(first.payload).body.length) && (this.#peer?.featureLevel ?? 0) >= LARGE_RECORDS_LEVEL;
+    return isCut ? this.#pieces.push(parcelsOf(envelope)[0] as Parcel, this.outbox.pushedBytes) : this.outbox.push(envelope);
+  }
+
+  flush(): void {
+    this.outbox.flush();
+    this.#sendPieces();
+  }
+
+  /** Drops the queued envelopes. */
+  clear(): void {
+    this.outbox.clear();
+    this.#pieces.clear();
+  }
+
   /** See `Peers.trackTransit`. */
-  trackTransit(): () => boolean {
-    const { pushedBytes } = this.outbox;
+  trackTransit(withLarge: boolean): () => boolean {
+    const bytes = this.outbox.pushedBytes;
+    const pieceBytes = withLarge ? this.#pieces.pushedBytes : 0;
+    const { clock, timing } = this.#options;
+    let arrivedMs: number | undefined;
     return () => {
-      if (this.#closed || this.#confirmedBytes >= pushedBytes) return false;
-      if ((this.#heartbeats.at(-1) ?? 0) < pushedBytes) this.#isConfirmationWanted = true;
+      if (this.#closed) return false;
+      if (this.#confirmedBytes >= bytes && this.#pieces.confirmedBytes >= pieceBytes) {
+        arrivedMs ??= clock.monotonicMs();
+        return withLarge && clock.monotonicMs() - arrivedMs < timing.cutMs;
+      }
+      if ((this.#heartbeats.at(-1)?.bytes ?? this.#confirmedBytes) < bytes) this.#isConfirmationWanted = true;
       return true;
     };
   }
@@ -109,7 +151,8 @@ export class OutgoingStream {
    */
   tick(nowMs: number): void {
     if (this.#closed || this.#peer === undefined) return;
-    const bytesAhead = (this.#heartbeats[0] ?? this.#confirmedBytes) - this.#confirmedBytes;
+    const [oldest] = this.#heartbeats;
+    const bytesAhead = oldest === undefined ? 0 : oldest.bytes - this.#confirmedBytes + oldest.pieceBytes - this.#pieces.confirmedBytes;
     const timeoutMs = this.#options.timing.cutMs + Math.min(this.#options.graceMsMax, Math.floor(bytesAhead / BYTES_PER_MS_MIN));
     if (this.#heartbeats.length > 0 && nowMs - this.#answeredMs > timeoutMs) {
       this.#hasTimedOut = true;
@@ -117,11 +160,7 @@ export class OutgoingStream {
       return;
     }
     if ((this.#isConfirmationWanted || this.#heartbeatTicks >= this.#heartbeatTicksMax) && this.#heartbeats.length < UNANSWERED_HEARTBEATS_MAX) {
-      if (this.#heartbeats.length === 0) this.#answeredMs = nowMs;
-      this.#heartbeats.push(this.outbox.dequeuedBytes);
-      this.#isConfirmationWanted = false;
-      this.#heartbeatTicks = 0;
-      this.#write(HEARTBEAT, () => {});
+      this.#sendHeartbeat(nowMs);
     }
     this.#heartbeatTicks += 1;
   }
@@ -137,7 +176,7 @@ export class OutgoingStream {
     if (this.#closed) return;
     this.#closed = true;
     this.#handshake.cancel();
-    this.outbox.clear();
+    this.clear();
     this.#call.on("error", () => {});
     this.#call.cancel();
     this.#channel.close();
@@ -160,6 +199,24 @@ export class OutgoingStream {
     this.#handshake = this.#failAfter(limits.tlsHandshakeMs + this.#options.timing.handshakeMs);
   }
 
+  #sendHeartbeat(nowMs: number): void {
+    if (this.#heartbeats.length === 0) this.#answeredMs = nowMs;
+    this.#heartbeats.push({ bytes: this.outbox.dequeuedBytes, pieceBytes: this.#pieces.dequeuedBytes });
+    this.#isConfirmationWanted = false;
+    this.#heartbeatTicks = 0;
+    this.#write(HEARTBEAT, () => {});
+  }
+
+  /** A heartbeat follows each piece. Its answer makes room for another piece, and shows that a slow connection works. */
+  #sendPieces(): void {
+    while (this.#heartbeats.length < UNANSWERED_HEARTBEATS_MAX) {
+      const piece = this.#pieces.take(this.outbox.dequeuedBytes);
+      if (piece === undefined) return;
+      this.#write(encodePeerMessageInParts({ piece }), () => {});
+      this.#sendHeartbeat(this.#options.clock.monotonicMs());
+    }
+  }
+
   #failAfter(ms: number): Timer {
     return this.#options.clock.after(ms, () => this.fail(new QuireError("BROKER_UNREACHABLE", `the peer did not answer within ${ms} ms`)));
   }
@@ -178,8 +235,11 @@ export class OutgoingStream {
       this.#receivedHello(bytes);
       return;
     }
-    this.#confirmedBytes = this.#heartbeats.shift() ?? this.#confirmedBytes;
+    const answered = this.#heartbeats.shift();
+    this.#confirmedBytes = answered?.bytes ?? this.#confirmedBytes;
+    this.#pieces.confirmedBytes = answered?.pieceBytes ?? this.#pieces.confirmedBytes;
     this.#answeredMs = this.#options.clock.monotonicMs();
+    this.#sendPieces();
     this.#events.onReceived();
   }
 

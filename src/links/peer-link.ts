@@ -108,6 +108,10 @@ export class PeerLink {
     return this.#dialers.bulk.open?.outbox.bytes ?? 0;
   }
 
+  get queuedLargeBytes(): number {
+    return this.#dialers.bulk.open?.largeBytes ?? 0;
+  }
+
   /** Whether the peer's disk has room for records; `enough` until the peer reports it. */
   get diskRoom(): DiskRoom {
     return this.#peerDiskRoom;
@@ -134,13 +138,13 @@ export class PeerLink {
     const { message } = envelope;
     const isBulk = message.kind === "snapshot" || (message.kind === "append" && message.entries.length > 0);
     const stream = this.#dialers[isBulk ? "bulk" : "control"].open;
-    if (stream === undefined || !stream.outbox.push(envelope)) return false;
+    if (stream === undefined || !stream.push(envelope)) return false;
     this.#flushSoon();
     return true;
   }
 
-  trackTransit(): (() => boolean) | undefined {
-    return this.#dialers.bulk.open?.trackTransit();
+  trackTransit(withLarge: boolean): (() => boolean) | undefined {
+    return this.#dialers.bulk.open?.trackTransit(withLarge);
   }
 
   /** Queues a note for the peer. Returns false if the link is not up or too many notes wait. */
@@ -325,7 +329,7 @@ export class PeerLink {
     this.#isFlushPending = true;
     this.#options.clock.soon(() => {
       this.#isFlushPending = false;
-      for (const kind of KINDS) this.#dialers[kind].open?.outbox.flush();
+      for (const kind of KINDS) this.#dialers[kind].open?.flush();
     });
   }
 
@@ -354,7 +358,7 @@ export class PeerLink {
     const wasUp = this.#state === "up";
     this.#state = why === "silent" ? "silent" : "down";
     if (!wasUp) return;
-    for (const kind of KINDS) this.#dialers[kind].open?.outbox.clear();
+    for (const kind of KINDS) this.#dialers[kind].open?.clear();
     for (const problem of EXPECTED) this.#loggedProblems.add(problem);
     this.#options.logger.info({ peer: this.nodeId, address: this.#dialers.control.address, why }, "peer down");
     this.#options.events.onPeerDown(this.nodeId, why);

@@ -45,9 +45,17 @@ export interface Parcel {
   readonly bytes: number;
 }
 
+/** A part of a serialized message that contains one append with a large entry. */
+export interface Piece {
+  readonly messageBytes: number;
+  readonly offset: number;
+  readonly data: Uint8Array;
+}
+
 export interface OutgoingMessage {
   readonly hello?: Hello;
   readonly parcels?: readonly Parcel[];
+  readonly piece?: Piece;
   readonly leaderships?: LeadershipsMessage;
   readonly diskRoom?: DiskRoom;
   /** The time of this broker's clock, in milliseconds since 1970. */
@@ -57,6 +65,7 @@ export interface OutgoingMessage {
 export interface IncomingMessage {
   readonly hello: Hello | undefined;
   readonly envelopes: readonly (ReplicaEnvelope | SnapshotPart)[];
+  readonly piece?: Piece;
   readonly leaderships: LeadershipsMessage | undefined;
   /** Whether the sender's disk has room for records; undefined if unchanged. */
   readonly diskRoom: DiskRoom | undefined;
@@ -98,7 +107,9 @@ const Message = {
   diskRoom: varintField(4),
   wallMs: varintField(5),
   notes: bytesField(6),
+  piece: bytesField(7),
 } as const;
+const PieceField = { messageBytes: varintField(1), offset: varintField(2), data: bytesField(3) } as const;
 /** The values of `DiskRoom` in peer.proto, by number. 0 means unchanged. */
 const DISK_ROOMS: readonly (DiskRoom | undefined)[] = [undefined, "enough", "low", "none"];
 const HelloField = {
@@ -138,10 +149,19 @@ function writeMessage(sink: Sink, message: OutgoingMessage): void {
     writeEnvelope(sink, parcel.envelope, parcel.part);
     sink.end();
   }
+  if (message.piece !== undefined) writePiece(sink, message.piece);
   if (message.leaderships !== undefined) writeLeaderships(sink, message.leaderships);
   if (message.diskRoom !== undefined) sink.integer(Message.diskRoom, DISK_ROOMS.indexOf(message.diskRoom));
   if (message.wallMs !== undefined) sink.integer(Message.wallMs, message.wallMs);
   if (message.notes !== undefined) for (const note of message.notes) sink.string(Message.notes, note);
+}
+
+function writePiece(sink: Sink, { messageBytes, offset, data }: Piece): void {
+  sink.begin(Message.piece);
+  sink.integer(PieceField.messageBytes, messageBytes);
+  sink.integer(PieceField.offset, offset);
+  sink.bytes(PieceField.data, data);
+  sink.end();
 }
 
 function writeLeaderships(sink: Sink, { full, leaderships }: LeadershipsMessage): void {
@@ -165,6 +185,7 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
   let diskRoom: DiskRoom | undefined;
   let wallMs: number | undefined;
   let notes: string[] | undefined;
+  let piece: Piece | undefined;
   const envelopes: (ReplicaEnvelope | SnapshotPart)[] = [];
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Message.envelopes) envelopes.push(readEnvelope(reader.item(BytesMin.envelope)));
@@ -172,12 +193,25 @@ export function decodePeerMessage(bytes: Buffer): IncomingMessage {
     else if (tag === Message.leaderships) leaderships = readLeaderships(reader.message());
     else if (tag === Message.diskRoom) diskRoom = DISK_ROOMS[reader.int32()];
     else if (tag === Message.wallMs) wallMs = reader.integer();
+    else if (tag === Message.piece) piece = readPiece(reader.message());
     else if (tag === Message.notes) {
       notes ??= [];
       notes.push(reader.string());
     } else reader.skip(tag);
   }
-  return { hello, envelopes, leaderships, diskRoom, wallMs, notes };
+  const message = { hello, envelopes, leaderships, diskRoom, wallMs, notes };
+  return piece === undefined ? message : { ...message, piece };
+}
+
+function readPiece(reader: ProtoReader): Piece {
+  const piece = { messageBytes: 0, offset: 0, data: Buffer.alloc(0) as Uint8Array };
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === PieceField.messageBytes) piece.messageBytes = reader.integer();
+    else if (tag === PieceField.offset) piece.offset = reader.integer();
+    else if (tag === PieceField.data) piece.data = reader.bytes();
+    else reader.skip(tag);
+  }
+  return piece;
 }
 
 function readHello(reader: ProtoReader): Hello {

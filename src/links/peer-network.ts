@@ -47,8 +47,8 @@ const LOGGED_REFUSALS_MAX = 1_000;
 
 /**
  * The links to all other brokers of the cluster. Sending never blocks and may lose messages. The messages of one stream
- * keep their order (`bulk`: appends with entries, snapshots; `control`: all others). Messages may arrive shortly before
- * `onPeerUp` and shortly after `onPeerDown`.
+ * keep their order (`bulk`: appends with entries, snapshots; `control`: all others), but later ones may overtake
+ * an append with a large entry. Messages may arrive shortly before `onPeerUp` and shortly after `onPeerDown`.
  */
 export class PeerNetwork implements Peers, IncomingStreamOwner {
   readonly #options: PeerNetworkOptions;
@@ -106,8 +106,8 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
     return this.#links.get(to)?.sendNote(note) ?? false;
   }
 
-  trackTransit(to: NodeId): (() => boolean) | undefined {
-    return this.#links.get(to)?.trackTransit();
+  trackTransit(to: NodeId, withLarge = false): (() => boolean) | undefined {
+    return this.#links.get(to)?.trackTransit(withLarge);
   }
 
   queuedBytes(to: NodeId): number {
@@ -118,7 +118,7 @@ export class PeerNetwork implements Peers, IncomingStreamOwner {
   /** The size of the messages with entries or snapshots that are queued for all other brokers. */
   get allQueuedBytes(): number {
     let bytes = 0;
-    for (const link of this.#links.values()) bytes += link.queuedBytes;
+    for (const link of this.#links.values()) bytes += link.queuedBytes + link.queuedLargeBytes;
     return bytes;
   }
 

@@ -1,10 +1,10 @@
 /** Translates the settings of a Kafka topic that decide which records it keeps. */
 import { type NumberBounds, topicBounds } from "../base/topics/number-bounds.js";
+import { isLarge } from "../base/topics/size-limits.js";
 import type { TopicSettings } from "../client/index.js";
 import type { TopicConfigs } from "../protocols/kafka/client/topic-configs.js";
 
-/** `max.message.bytes` is not among them, because a converted batch can be larger than its original. */
-export const COPIED_CONFIGS = ["cleanup.policy", "retention.ms", "retention.bytes", "min.compaction.lag.ms", "delete.retention.ms"];
+export const COPIED_CONFIGS = ["cleanup.policy", "retention.ms", "retention.bytes", "min.compaction.lag.ms", "delete.retention.ms", "max.message.bytes"];
 
 export function settingsOfKafkaTopic(configs: TopicConfigs): TopicSettings {
   const policies = (configs.get("cleanup.policy") ?? "delete").split(",").map((policy) => policy.trim());
@@ -13,11 +13,14 @@ export function settingsOfKafkaTopic(configs: TopicConfigs): TopicSettings {
   // A topic without a policy keeps everything.
   const limitOf = (name: string, bounds: NumberBounds): number => (compacts || deletes ? limit(numberOf(name), bounds) : 0);
   const retention = { retentionMs: limitOf("retention.ms", topicBounds.retentionMs), retentionBytes: limitOf("retention.bytes", topicBounds.retentionBytes) };
-  if (!compacts) return { cleanup: "delete", ...retention };
+  // The size itself is not copied, because a converted batch can be larger than its original.
+  const sizes = isLarge(numberOf("max.message.bytes")) && { recordBytesMax: topicBounds.recordBytesMax.max };
+  if (!compacts) return { cleanup: "delete", ...retention, ...sizes };
   const tombstoneMs = numberOf("delete.retention.ms");
   return {
     cleanup: deletes ? "compact-delete" : "compact",
     ...retention,
+    ...sizes,
     compactionLagMs: nearest(numberOf("min.compaction.lag.ms") || 0, topicBounds.compactionLagMs),
     ...(Number.isNaN(tombstoneMs) ? {} : { tombstoneRetentionMs: nearest(tombstoneMs, topicBounds.tombstoneRetentionMs) }),
   };

@@ -32,7 +32,7 @@ export function addBrokerGauges({ metrics, ports, disk }: BrokerContext, { view,
   metrics.gauge("quire_controller", (report) => report(view.controller === view.self ? 1 : 0, {}));
   metrics.gauge("quire_memory_bytes", (report) => {
     report(disk.logs.cachedBytes, { purpose: "tail_cache" });
-    report(dataPlane.inflightBytes, { purpose: "produce_inflight" });
+    report(dataPlane.inflightBytes + dataPlane.largeAdmission.inflightBytes, { purpose: "produce_inflight" });
     report(clientServer.subscribeBytes, { purpose: "subscribe" });
     report(network.allQueuedBytes, { purpose: "replication" });
     report(dataPlane.queues.cacheBytes, { purpose: "queue_cache" });

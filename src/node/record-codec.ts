@@ -1,7 +1,7 @@
 import { murmur2 } from "../base/algorithms/murmur2.js";
 import { QuireError } from "../base/errors.js";
 import { limits, MIB } from "../base/limits.js";
-import { keyHash, type RecordCodec, type RecordLayout } from "../broker/formats/record-codec.js";
+import { bytesBesideValue, keyHash, type RecordCodec, type RecordLayout } from "../broker/formats/record-codec.js";
 import { RecordsCursor, RecordsEncoder } from "../wire/codecs/records-codec.js";
 import { loadCodec } from "../wire/compression/codecs.js";
 import { uncompressBatch } from "../wire/compression/uncompress-batch.js";
@@ -19,14 +19,14 @@ export const recordCodec: RecordCodec = {
 
   cursor: (body) => new RecordsCursor(body),
 
-  layout(body, count) {
-    const scan = new LayoutScan(body, count);
+  layout(body, count, recordBytesMax = limits.batchBytes) {
+    const scan = new LayoutScan(body, count, recordBytesMax);
     scan.advance(Number.POSITIVE_INFINITY);
     return scan.layout;
   },
 
-  async layoutInSlices(body, count, pause) {
-    const scan = new LayoutScan(body, count);
+  async layoutInSlices(body, count, pause, recordBytesMax = limits.batchBytes) {
+    const scan = new LayoutScan(body, count, recordBytesMax);
     while (scan.advance(SLICE_BYTES)) await pause();
     return scan.layout;
   },
@@ -48,13 +48,15 @@ class LayoutScan {
   readonly layout: RecordLayout;
   readonly #body: Buffer;
   readonly #cursor: RecordsCursor;
+  readonly #recordBytesMax: number;
   #count = 0;
 
-  constructor(body: Buffer, count: number) {
+  constructor(body: Buffer, count: number, recordBytesMax: number) {
     // A record takes at least two bytes.
     if (2 * count > body.length) throw new QuireError("CORRUPT_BATCH", `the batch states ${count} records, which do not fit into its ${body.length} bytes`);
     this.layout = { ends: new Int32Array(count), keys: new Int32Array(count) };
     this.#body = body;
+    this.#recordBytesMax = recordBytesMax;
     this.#cursor = new RecordsCursor(body);
   }
 
@@ -64,9 +66,12 @@ class LayoutScan {
     const cursor = this.#cursor;
     const sliceEnd = cursor.end + bytes;
     // Nobody has checked the records of a compressed batch yet. A worker must be able to receive and decode each of them.
-    while (cursor.nextWithin(limits.batchBytes)) {
+    while (cursor.nextWithin(this.#recordBytesMax)) {
       const at = this.#count++;
       if (at >= ends.length) throw new QuireError("CORRUPT_BATCH", `the batch has more than the ${ends.length} records that it states`);
+      if (bytesBesideValue(cursor) > limits.keyAndHeadersBytes) {
+        throw new QuireError("CORRUPT_BATCH", `the key and the headers of a record exceed the limit of ${limits.keyAndHeadersBytes} bytes`);
+      }
       cursor.checkHeaders();
       ends[at] = cursor.end;
       if (cursor.keyStart >= 0) keys[at] = keyHash(murmur2(this.#body, cursor.keyStart, cursor.keyEnd));

@@ -1,4 +1,5 @@
 import { QuireError } from "../base/errors.js";
+import { limits } from "../base/limits.js";
 import { checkNames, checkNumber, refuse } from "../client/options/option-checks.js";
 import type { Key } from "../client/produce/send-options.js";
 import type { Quire } from "../client/quire.js";
@@ -125,6 +126,7 @@ export class Outbox {
       refuse("client", "the first argument must be the pg client on which the transaction has begun; a pool would commit the record on its own");
     const tx = new Transaction();
     stage(tx);
+    for (const record of tx.records) checkSize(record);
     const validation = tx.validated();
     // A caller that does not wait may end its transaction during an asynchronous validation. The row would then commit on its own.
     const [[current]] = validation === undefined ? [[]] : await Promise.all([rowsOf<{ id: string }>(client, "SELECT txid_current()::text AS id"), validation]);
@@ -137,4 +139,13 @@ export class Outbox {
       );
     }
   }
+}
+
+/** The client may not know the topic's limit, and a record that the relay cannot deliver must be refused here. The usual limit therefore applies to all topics. */
+function checkSize(record: Transaction["records"][number]): void {
+  const limit = limits.recordBytes;
+  if (record.bytes > limit) record.dropTraceHeaders();
+  if (record.bytes <= limit) return;
+  const message = `a record of ${record.bytes} bytes is too large for the outbox; the limit is ${limit}; store large data elsewhere and send its location`;
+  throw new QuireError("RECORD_TOO_LARGE", message, { details: { bytes: record.bytes, limit } });
 }

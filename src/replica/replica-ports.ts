@@ -172,15 +172,17 @@ export interface Peers {
   /** Sends a message. Returns false if the message was dropped immediately, because there is no link or its queue is full. */
   send(to: NodeId, envelope: ReplicaEnvelope): boolean;
   /**
-   * Returns the size, in bytes, of the messages with entries or snapshots that are queued for a broker. Infinity
+   * Returns the size, in bytes, of the messages with entries or snapshots that are queued for a broker, without large entries. Infinity
    * without a link, so that nothing is read from disk for that broker.
    */
   queuedBytes(to: NodeId): number;
   /**
    * Returns a function that tells whether the entries and snapshots sent to the broker so far may still be in transit. If it is called repeatedly, its result
    * becomes false soon after they have arrived or were lost.
+   *
+   * @param withLarge includes large entries, and after their arrival the time that a slow disk needs for one
    */
-  trackTransit?(to: NodeId): (() => boolean) | undefined;
+  trackTransit?(to: NodeId, withLarge?: boolean): (() => boolean) | undefined;
   /** Whether the given broker accepts records. False while its disk is full; it still accepts other entries. */
   takesRecords(to: NodeId): boolean;
 }

@@ -1,6 +1,7 @@
 import { Fifo } from "../base/algorithms/fifo.js";
 import { Slots } from "../base/algorithms/slots.js";
 import type { NodeId } from "../base/ids.js";
+import { limits } from "../base/limits.js";
 import type { FillPace } from "./fill-pace.js";
 
 /** The maximum number of concurrent reads from disk for followers. Each one reads about half a megabyte, or one larger frame. */
@@ -83,6 +84,8 @@ export class ReplicationBudget {
   readonly cached: Inflight;
   /** The limit for followers that get their entries from disk. */
   readonly catchUp: Inflight;
+  /** The limit for large entries, which count in neither of the other limits. It has room for two of the largest. */
+  readonly large = new Inflight(limits.largeBatchBytes);
   readonly applyReads = new Slots(APPLY_READS_MAX);
   /** The throttle for learners. Undefined if there is none. */
   readonly fill: FillPace | undefined;

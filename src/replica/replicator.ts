@@ -1,5 +1,6 @@
 import { indexPlus, type LogIndex, type ReplicaId, type Term } from "../base/ids.js";
 import { KIB, limits, MIB } from "../base/limits.js";
+import { isLarge } from "../base/topics/size-limits.js";
 import { type Effect, EntryKind, type Event, type Member, type Message } from "../consensus/types.js";
 import type { Frame, Log } from "../storage/log.js";
 import type { Snapshot } from "../storage/replica-store.js";
@@ -59,6 +60,15 @@ interface Transfer {
 const delaysRepetition = (transfer: Transfer | undefined, term: Term): boolean =>
   transfer?.term === term && transfer.bytes >= TRACKED_BYTES_MIN && transfer.isInTransit?.() === true;
 
+/**
+ * A large entry that a follower has not acknowledged yet. It may take much longer than the core waits for a reply, so the core's next request is held back
+ * until the transfer has ended. Later entries would overtake it, and a repetition would double its cost.
+ */
+interface LargeTransfer extends Transfer {
+  readonly index: LogIndex;
+  held?: Replicate;
+}
+
 /** The bytes in flight to one follower, and the `Inflight` that counts them. */
 interface Sent {
   readonly to: Member;
@@ -67,6 +77,7 @@ interface Sent {
   readonly delay: ReplicationDelay;
   entries?: Transfer & { readonly after: LogIndex; readonly through: LogIndex };
   snapshot?: Transfer;
+  large?: LargeTransfer | undefined;
   /** The last request whose first entry was a record batch for which the follower's disk had no room. */
   heldUp?: Replicate;
   /** For a throttled learner: the size of the log at the last read, and the bytes by which the log has grown and that were not read yet. */
@@ -90,7 +101,12 @@ export class Replicator {
     if (effect.through <= effect.previous.index) return this.#sendAppend(effect, []);
     const { budget, log } = this.#options;
     const next = indexPlus(effect.previous.index, 1);
-    const entries = this.#sent?.get(effect.to.replicaId)?.entries;
+    const sent = this.#sent?.get(effect.to.replicaId);
+    if (sent?.large?.term === effect.term) {
+      sent.large.held = effect;
+      return;
+    }
+    const entries = sent?.entries;
     const isRepetition = entries !== undefined && next > entries.after && next <= entries.through;
     if (isRepetition && delaysRepetition(entries, effect.term)) return this.#sendNothing(effect);
     // If the next entry is in memory, this follower has nearly caught up, and no longer waits behind followers that need reads from disk.
@@ -107,7 +123,24 @@ export class Replicator {
       this.#count(to, this.#options.inflightBytes(to.replicaId));
       // An acknowledgement reduces the bytes in flight. They are 0 while the leader does not know whether the message was lost.
       if (delay.isMeasuring && (sent.bytes < bytes || sent.bytes === 0)) delay.acknowledged(this.#options.matchOf(to.replicaId));
+      if (sent.large !== undefined && this.#hasEnded(to, sent.large)) this.#endLarge(sent);
     }
+  }
+
+  #hasEnded(to: Member, { term, index, isInTransit }: LargeTransfer): boolean {
+    const { leads, matchOf } = this.#options;
+    return !leads(term) || (matchOf(to.replicaId) ?? index) >= index || isInTransit?.() !== true;
+  }
+
+  #endLarge(sent: Sent): void {
+    const { to, large } = sent;
+    if (large === undefined) return;
+    sent.large = undefined;
+    this.#options.budget.large.count(to.nodeId, -large.bytes);
+    const { held } = large;
+    if (held === undefined) return;
+    if (held.previous.index === this.#options.matchOf(to.replicaId)) this.replicate(held);
+    else this.#sendNothing(held);
   }
 
   /** Sends the requested entries. Runs when there is room in the budget. By then, the term may be over and the log may have changed. */
@@ -211,9 +244,46 @@ export class Replicator {
   /** Sends the frames. A follower whose disk is full gets only those before the first record batch, for example trims, which free space. */
   #sendFrames(effect: Replicate, frames: readonly Frame[]): void {
     const records = this.#options.peers.takesRecords(effect.to.nodeId) ? -1 : frames.findIndex((frame) => frame.kind === EntryKind.records);
-    if (records !== 0) return this.#sendAppend(effect, records < 0 ? frames : frames.slice(0, records));
-    this.#sentTo(effect.to).heldUp = effect;
-    this.#sendNothing(effect);
+    if (records === 0) {
+      this.#sentTo(effect.to).heldUp = effect;
+      return this.#sendNothing(effect);
+    }
+    // A large frame exceeds the size of every read, so it comes alone.
+    const [first] = frames;
+    if (first === undefined || !isLarge(first.body.length)) this.#sendAppend(effect, records < 0 ? frames : frames.slice(0, records));
+    else if (this.#options.budget.large.hasRoom(effect.to.nodeId)) this.#sendLarge(effect, first);
+    else this.#awaitLargeRoom(effect, first.body.length);
+  }
+
+  /** The entry is read again after the wait, because thousands of replica sets may wait. */
+  #awaitLargeRoom(effect: Replicate, bytes: number): void {
+    const { log, budget, leads, failed, peers } = this.#options;
+    const { nodeId } = effect.to;
+    const index = indexPlus(effect.previous.index, 1);
+    const isWanted = (): boolean => leads(effect.term) && index > log.logStart.index;
+    budget.large.whenRoom(nodeId, () => {
+      if (!isWanted() || peers.queuedBytes(nodeId) >= LINK_BYTES_MAX) return this.#sendNothing(effect);
+      budget.large.count(nodeId, bytes);
+      Promise.resolve(log.readCached(index, index, 1) ?? log.read(index, index, 1))
+        .then(
+          ([frame]) => (frame !== undefined && isWanted() ? this.#sendLarge(effect, frame) : this.#sendNothing(effect)),
+          (error: Error) => (isWanted() ? failed(error) : this.#sendNothing(effect)),
+        )
+        .finally(() => budget.large.count(nodeId, -bytes));
+    });
+  }
+
+  /** The core learns a size of 0, because its window feeds the budget of the other entries. */
+  #sendLarge(effect: Replicate, frame: Frame): void {
+    const { to, term, previous, commit, round } = effect;
+    const { send, peers, budget, step } = this.#options;
+    if (!send(to, { kind: "append", term, previous, commit, round, entries: [entryOf(frame)] })) return this.#sendNothing(effect);
+    const sent = this.#sentTo(to);
+    const bytes = frame.body.length;
+    budget.large.count(to.nodeId, bytes);
+    this.#endLarge(sent);
+    sent.large = { term, index: frame.index, bytes, isInTransit: peers.trackTransit?.(to.nodeId, true) };
+    step({ kind: "replicated", to: to.replicaId, term, bytes: 0, through: frame.index });
   }
 
   /** Whether the next entry is known to be a record batch for a full disk. The core repeats its request with every heartbeat, and each would read the batch. */

@@ -1,11 +1,13 @@
 /** The options of all gRPC channels and servers. */
 import type { ChannelOptions } from "@grpc/grpc-js";
-import { limits } from "../base/limits.js";
+import { limits, MIB } from "../base/limits.js";
 
 export const clientChannelOptions = {
   "grpc-node.flow_control_window": limits.flowControlWindowBytes,
   "grpc.max_receive_message_length": limits.largeMessageBytes,
   "grpc.max_send_message_length": limits.largeMessageBytes,
+  // Tells this client from released ones, which cannot receive large records (`LargeResponses`).
+  "grpc.primary_user_agent": "quiremq",
   // Disabled, because gRPC would otherwise repeat some failed calls without the caller's knowledge.
   "grpc.enable_retries": 0,
   // Disabled, because an HTTP proxy from the environment variables would also receive calls to loopback addresses.
@@ -19,11 +21,15 @@ export const clientChannelOptions = {
   "grpc.service_config_disable_resolution": 1,
 } as const satisfies ChannelOptions;
 
+/** The answer to a forwarded `Take` contains its records in base64. */
+const PEER_RESPONSE_BYTES = Math.ceil((limits.largeMessageBytes * 4) / 3);
+
 /**
  * The options of channels between brokers. Each of these channels has its own connection, so that a large message never delays a heartbeat on another channel.
  */
 export const peerChannelOptions = {
   ...clientChannelOptions,
+  "grpc.max_receive_message_length": PEER_RESPONSE_BYTES,
   "grpc.use_local_subchannel_pool": 1,
 } as const satisfies ChannelOptions;
 
@@ -36,12 +42,17 @@ export const ON_TLS_HANDSHAKE = "quire.on_tls_handshake";
 /** The option of a channel with the time in milliseconds from `close` until its remaining sockets are destroyed. Without it, they are left to grpc-js. */
 export const DESTROY_SOCKETS_MS = "quire.destroy_sockets_ms";
 
+/** The option of a server with the maximum size of a request that has no large records. See `LargeRequests`. */
+export const USUAL_REQUEST_BYTES = "quire.usual_request_bytes";
+
 export const publicServerOptions = {
-  "grpc.max_receive_message_length": limits.requestBytes,
+  [USUAL_REQUEST_BYTES]: limits.requestBytes,
+  "grpc.max_receive_message_length": limits.largeMessageBytes,
   "grpc.max_send_message_length": limits.largeMessageBytes,
 } as const satisfies ChannelOptions;
 
 export const peerServerOptions = {
+  [USUAL_REQUEST_BYTES]: limits.peerMessageBytes + MIB,
   "grpc.max_receive_message_length": limits.largeMessageBytes,
-  "grpc.max_send_message_length": limits.largeMessageBytes,
+  "grpc.max_send_message_length": PEER_RESPONSE_BYTES,
 } as const satisfies ChannelOptions;

@@ -2,7 +2,7 @@
  * The network port: channels for outgoing calls, and servers for incoming calls. `grpc-channel.ts` and `grpc-server.ts` are the adapters for a real network.
  * The simulated network of the tests has its own adapters, which carry the same serialized messages.
  */
-import type { ChannelOptions, Client, Server } from "@grpc/grpc-js";
+import type { ChannelOptions, Client, Server, ServerUnaryCall } from "@grpc/grpc-js";
 import type { QuireError } from "../base/errors.js";
 import type { Clock } from "../base/ports.js";
 import type { PortTls } from "../tls/tls-gate.js";
@@ -47,6 +47,9 @@ export interface ServerConnection {
   onClose(closed: () => void): void;
 }
 
+/** A call whose request has not arrived yet. */
+export type ArrivingCall = Pick<ServerUnaryCall<unknown, unknown>, "getPath" | "getPeer" | "metadata" | "sendMetadata">;
+
 export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tryShutdown" | "forceShutdown"> {
   /** The number of open connections. */
   readonly connections: number;
@@ -61,6 +64,8 @@ export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tr
   ping?(address: string): number | undefined;
   /** Exempts the connection from `address` from the limit on connections without a login. */
   loggedIn?(address: string): void;
+  /** Sets the function that runs before a request above `limits.requestBytes` is read. If it rejects, the call ends. Absent if the network has no such limit. */
+  beforeLargeRequest?(check: (call: ArrivingCall) => Promise<void>): void;
 }
 
 /** Only the adapter for a real network uses it. */

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { KIB, limits, MIB } from "../../base/limits.js";
+import { KIB, MIB } from "../../base/limits.js";
 import type { Moment } from "../../base/ports.js";
 import { Compression } from "../../base/records/record-batch.js";
 import type { RecordCodec } from "../formats/record-codec.js";
@@ -74,7 +74,8 @@ export class ChunkWriter {
   add(fragment: Fragment, source: FragmentSource): void {
     const draft = this.#draft;
     const bytes = fragment.body.length;
-    if (draft.bodyBytes + bytes > this.#bodies.length) this.#bodies = Buffer.concat([this.#bodies], 2 * (draft.bodyBytes + bytes));
+    if (draft.bodyBytes + bytes > this.#bodies.length)
+      this.#bodies = Buffer.concat([this.#bodies], draft.bodyBytes + bytes + Math.min(draft.bodyBytes + bytes, CHUNK_BYTES));
     this.#bodies.set(fragment.body, draft.bodyBytes);
     draft.table.add(fragment);
     draft.fragments += 1;
@@ -127,12 +128,12 @@ export class ChunkWriter {
   }
 
   /** Returns a fragment that fits into an answer. A record of a compressed batch can be larger than any batch, and then stays compressed. */
-  async shrink(fragment: Fragment): Promise<Fragment> {
+  async shrink(fragment: Fragment, bytesMax: number): Promise<Fragment> {
     const body = await this.#options.records.gzip(fragment.body);
-    if (body.length <= limits.batchBytes) return { ...fragment, compression: Compression.gzip, body };
+    if (body.length <= bytesMax) return { ...fragment, compression: Compression.gzip, body };
     throw new QuireError(
       "RECORD_TOO_LARGE",
-      `the record at offset ${fragment.baseOffset} is ${body.length} bytes after compression; the limit is ${limits.batchBytes}; write a smaller record with its key`,
+      `the record at offset ${fragment.baseOffset} is ${body.length} bytes after compression; the limit is ${bytesMax}; write a smaller record with its key`,
     );
   }
 

@@ -3,6 +3,7 @@ import { type NodeId, offset } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
 import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../base/ports.js";
 import { compactionOf, hasRetention } from "../../base/topics/cleanup.js";
+import { servedBytesMaxOf } from "../../base/topics/size-limits.js";
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { RecordCodec } from "../formats/record-codec.js";
@@ -147,6 +148,7 @@ export class Compactor {
       now: time.now(),
       isOldEnough: ({ baseOffset, acceptedMs }) => baseOffset < plan.oldTo || this.#hasAged(acceptedMs, settings),
       tombstonesTo: plan.tombstonesTo,
+      recordBytesMax: servedBytesMaxOf(settings),
       spanMsMax: hasRetention(settings) && settings.retentionMs > 0 ? settings.retentionMs * SPAN_OF_RETENTION : Number.POSITIVE_INFINITY,
     }).run();
   }

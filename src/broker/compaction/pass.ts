@@ -30,6 +30,8 @@ export interface PassOptions {
   readonly tombstonesTo: number;
   /** See `ChunkWriterOptions.spanMsMax`. */
   readonly spanMsMax: number;
+  /** See `servedBytesMaxOf`. Default: the limit of a usual topic. */
+  readonly recordBytesMax?: number;
 }
 
 export interface PassResult {
@@ -196,10 +198,11 @@ export class Pass {
     writer.passed(fragment.baseOffset, 0);
     if (writer.isFull || writer.isTooLate(fragment, source)) await writer.flush();
     if (await this.#judge(fragment)) {
+      const { recordBytesMax = limits.batchBytes } = this.#options;
       let visible = 0;
       for (const part of splitFragment(fragment, this.#scanned, this.#fates)) {
         if (source.chunk === undefined && writer.isFull) await writer.flush(part.baseOffset);
-        writer.add(part.body.length > limits.batchBytes ? await writer.shrink(part) : part, source);
+        writer.add(part.body.length > recordBytesMax ? await writer.shrink(part, recordBytesMax) : part, source);
         if (!part.isHidden) visible += part.recordCount;
       }
       if (!fragment.isHidden) this.#removedRecords += fragment.recordCount - visible;

@@ -1,6 +1,7 @@
 import { crc32 } from "../../base/algorithms/crc32.js";
 import { QuireError } from "../../base/errors.js";
 import { offset } from "../../base/ids.js";
+import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { type CopiedBatch, copyLimits } from "../../base/records/copied-batch.js";
 import { EntryKind } from "../../base/records/entry-kind.js";
@@ -108,7 +109,7 @@ export interface RestOptions {
 /** Returns the records of a batch from an offset on. If they are too large for one batch, the next read gets the others. */
 export async function restOf({ records: codec, clock }: RestOptions, frame: Frame, from: number): Promise<CopiedBatch> {
   const body = frame.batch.compression === Compression.none ? frame.body : await codec.uncompress(frame);
-  const { ends } = await codec.layoutInSlices(body, frame.batch.recordCount, () => new Promise((resolve) => clock.soon(resolve)));
+  const { ends } = await codec.layoutInSlices(body, frame.batch.recordCount, () => new Promise((resolve) => clock.soon(resolve)), limits.largeBatchBytes);
   const first = from - frame.baseOffset;
   const start = ends[first - 1] as number;
   let recordCount = 1;

@@ -1,7 +1,9 @@
 import { QuireError } from "../../base/errors.js";
 import { logIndex, offset, term } from "../../base/ids.js";
+import { limits } from "../../base/limits.js";
 import { EntryKind } from "../../base/records/entry-kind.js";
 import { FRAME_HEADER_BYTES_MAX } from "../../base/records/frame-codec.js";
+import { mayHaveLargeRecords } from "../../base/topics/size-limits.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Proposal, Replica } from "../../replica/replica-ports.js";
 import { confirm } from "../partition/confirm-read.js";
@@ -40,7 +42,8 @@ export async function writeCopy(options: WriteCopyOptions, request: CopyWrite, t
     await confirm(options, request, replica);
     throw endMismatch(request, end);
   }
-  const copies = expectedEndOffset === undefined ? [] : copyEntries(request, replica, end, options.batchBytesMax);
+  const batchBytesMax = mayHaveLargeRecords(options.partitions.serving(request).topic.settings) ? limits.largeBatchBytes : options.batchBytesMax;
+  const copies = expectedEndOffset === undefined ? [] : copyEntries(request, replica, end, batchBytesMax);
   const entries = [...copies, ...queuePositionEntries(replica, options.queues.view.groupsOf(request.topic), request.queuePositions)];
   if (findState(replica, CopyState)?.takes(milestone) === true) entries.push({ kind: EntryKind.origins, body: encodeOrigins([MILESTONE_MARK, milestone]) });
   if (entries.length > 0) await append(options, request, { replica, entries, timeoutMs });

@@ -30,6 +30,8 @@ export interface RecordCursor {
   readonly end: number;
 }
 
+export const bytesBesideValue = ({ bytes, valueStart, valueEnd }: RecordCursor): number => (valueStart < 0 ? bytes : bytes - (valueEnd - valueStart));
+
 export interface CompressedRecords {
   readonly baseOffset: number;
   readonly batch: Pick<RecordBatchHeader, "compression" | "uncompressedBytes">;
@@ -51,10 +53,13 @@ export interface RecordCodec {
   fromKafka(batch: KafkaRecordBatch, pause: () => Promise<void>): Promise<Buffer>;
   gzip(body: Buffer): Promise<Buffer>;
   cursor(body: Buffer): RecordCursor;
-  /** @throws QuireError CORRUPT_BATCH unless the body consists of `count` well-formed records */
-  layout(body: Buffer, count: number): RecordLayout;
+  /**
+   * @param recordBytesMax see `servedBytesMaxOf`; default: the limit of a usual topic. A body that was never compressed needs none below its own size
+   * @throws QuireError CORRUPT_BATCH unless the body consists of `count` well-formed records
+   */
+  layout(body: Buffer, count: number, recordBytesMax?: number): RecordLayout;
   /** Like `layout`, and awaits `pause` now and then. The largest uncompressed body takes longer than an election timeout. */
-  layoutInSlices(body: Buffer, count: number, pause: () => Promise<void>): Promise<RecordLayout>;
+  layoutInSlices(body: Buffer, count: number, pause: () => Promise<void>, recordBytesMax?: number): Promise<RecordLayout>;
   /** Decodes the first record of a body that `layout` has accepted. */
   decode(body: Buffer): DecodedRecord;
   encode(record: DecodedRecord): Buffer;

@@ -4,6 +4,7 @@ import { indexPlus, type LogIndex, type Offset, offset } from "../../base/ids.js
 import { KIB, MIB } from "../../base/limits.js";
 import { endOffsetOf, type Frame, isHiddenBatch } from "../../base/records/frame.js";
 import { frameBytes } from "../../base/records/frame-codec.js";
+import { servedBytesMaxOf } from "../../base/topics/size-limits.js";
 import { EntryKind, type Replica } from "../../replica/replica-ports.js";
 import type { ChunkCache } from "../compaction/chunk-cache.js";
 import { ChunkDirectory } from "../compaction/chunk-directory.js";
@@ -74,6 +75,8 @@ export class Cursor {
   #foundIndex: LogIndex | undefined;
   #position: Offset;
   #seeks = 0;
+  /** Set by `check`. */
+  #recordBytesMax = 0;
   /** Whether the last read has found that all readable records were read already. */
   #wasCaughtUp = false;
   /** The factor by which conversion has enlarged the last batches. The next read from disk is shorter by it, because batches that do not fit are read again. */
@@ -111,7 +114,8 @@ export class Cursor {
 
   /** Returns the partition's replica. @throws QuireError if this broker may not serve the partition, or if `position` is out of range */
   check(): Replica {
-    const { replica } = this.#partitions.serving(this.#at);
+    const { topic, replica } = this.#partitions.serving(this.#at);
+    this.#recordBytesMax = servedBytesMaxOf(topic.settings);
     const earliest = earliestOffset(replica);
     const latest = replica.highWatermark;
     if (this.#position < earliest || this.#position > latest) {
@@ -191,7 +195,8 @@ export class Cursor {
   async #select(matcher: RecordMatcher, frames: Frame[], from: Offset, { replicaSetId }: Replica, { bytesMax, atLeastOne }: ReadOptions): Promise<Step> {
     if (frames.length === 0) return frames;
     const seeks = this.#seeks;
-    const { fragments, fragmentBytes, rest, error } = await this.#selector.select({ frames, replicaSetId, matcher, from, bytesMax, atLeastOne });
+    const request = { frames, replicaSetId, matcher, from, bytesMax, atLeastOne, recordBytesMax: this.#recordBytesMax };
+    const { fragments, fragmentBytes, rest, error } = await this.#selector.select(request);
     if (seeks !== this.#seeks) return undefined;
     this.#selectedShare = fragmentBytes / bytesOf(rest === undefined ? frames : frames.slice(0, frames.indexOf(rest.frame) + 1));
     if (rest !== undefined) this.#moveBack(rest.offset, rest.frame);
@@ -220,7 +225,9 @@ export class Cursor {
       return taken;
     };
     for (const frame of frames) {
-      const parts = this.#needsConversion(frame) ? await this.#conversions.partsOf(frame, replicaSetId, this.#at).catch(toError) : [frame];
+      const parts = this.#needsConversion(frame)
+        ? await this.#conversions.partsOf(frame, replicaSetId, this.#at, this.#recordBytesMax).catch(toError)
+        : [frame];
       if (seeks !== this.#seeks) return undefined;
       if (parts instanceof Error) {
         // The batches before an unreadable one are returned first.

@@ -43,12 +43,18 @@ export class KafkaConversions {
    * Returns frames with the records of a committed Kafka batch, in Quire's format. Each fits into a message. Copies get the parts of a compressed batch with gzip.
    * Others get only a record with gzip that is larger than any batch.
    *
+   * @param bytesMax see `servedBytesMaxOf`
    * @throws QuireError CORRUPT_BATCH, RECORD_TOO_LARGE, UNSUPPORTED
    */
-  async partsOf(frame: Frame, replicaSetId: number, { isCopy = false, kafkaCompressions }: ReadTarget): Promise<readonly Frame[]> {
+  async partsOf(
+    frame: Frame,
+    replicaSetId: number,
+    { isCopy = false, kafkaCompressions }: ReadTarget,
+    bytesMax: number = limits.batchBytes,
+  ): Promise<readonly Frame[]> {
     const isPacked = isCopy && isCompressed(frame);
-    const key = ConversionCache.keyOf(`${replicaSetId}/${isPacked}`, frame);
-    const parts = this.#cache.find(key) ?? (await this.#cache.convert(key, () => this.#convert(frame, isPacked).catch(keepRefusal)));
+    const key = ConversionCache.keyOf(`${replicaSetId}/${isPacked}/${bytesMax}`, frame);
+    const parts = this.#cache.find(key) ?? (await this.#cache.convert(key, () => this.#convert(frame, isPacked, bytesMax).catch(keepRefusal)));
     if (!(parts instanceof QuireError)) return parts;
     // A client that knows the format reports the problem for this batch alone, and can continue.
     if (kafkaCompressions !== 0) return [frame];
@@ -58,18 +64,18 @@ export class KafkaConversions {
     throw new QuireError(parts.reason, `${parts.message}; to skip the batch, continue at offset ${endOffsetOf(frame)}`, { cause: parts });
   }
 
-  async #convert(frame: Frame, isPacked: boolean): Promise<Frame[]> {
+  async #convert(frame: Frame, isPacked: boolean, bytesMax: number): Promise<Frame[]> {
     const { baseOffset, batch, body } = frame;
     const records = await this.#records.fromKafka({ baseOffset, baseTimestampMs: batch.baseTimestampMs, body }, this.#pause);
     const frames: Frame[] = [];
     for (const part of this.#divide(records, batch)) {
       if (frames.length > 0) await this.#pause();
-      const partBody = isPacked || part.records.length > limits.batchBytes ? await this.#records.gzip(part.records) : part.records;
-      if (partBody.length > limits.batchBytes) {
+      const partBody = isPacked || part.records.length > bytesMax ? await this.#records.gzip(part.records) : part.records;
+      if (partBody.length > bytesMax) {
         throw new QuireError(
           "RECORD_TOO_LARGE",
-          `the record at offset ${baseOffset + part.first} is ${partBody.length} bytes with gzip; the limit is ${limits.batchBytes}`,
-          { details: { bytes: partBody.length, limit: limits.batchBytes } },
+          `the record at offset ${baseOffset + part.first} is ${partBody.length} bytes with gzip; the limit is ${bytesMax}`,
+          { details: { bytes: partBody.length, limit: bytesMax } },
         );
       }
       frames.push(frameOfPart(frame, part, partBody));

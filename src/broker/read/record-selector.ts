@@ -31,6 +31,8 @@ export interface SelectionRequest {
   /** The maximum size of the fragments with their headers. With `atLeastOne`, the first record is selected even if it is larger. */
   readonly bytesMax: number;
   readonly atLeastOne: boolean;
+  /** See `servedBytesMaxOf`. Default: the limit of a usual topic. */
+  readonly recordBytesMax?: number;
 }
 
 export interface Selected {
@@ -68,7 +70,7 @@ export class RecordSelector {
   async select(request: SelectionRequest): Promise<Selected> {
     const selection = new Selection(request);
     for (let frame = selection.frame; frame !== undefined && !selection.isOver; frame = selection.frame) {
-      if (selection.divided === undefined && !isCheap(frame)) selection.begin(await this.#divideCached(frame, request.replicaSetId));
+      if (selection.divided === undefined && !isCheap(frame)) selection.begin(await this.#divideCached(frame, request));
       await this.#turns.run(() => this.#work(selection));
     }
     return selection.result();
@@ -90,20 +92,20 @@ export class RecordSelector {
 
   #divide({ body, batch }: Frame): Divided | QuireError {
     try {
-      return { body, ends: this.#records.layout(body, batch.recordCount).ends };
+      return { body, ends: this.#records.layout(body, batch.recordCount, body.length).ends };
     } catch (thrown) {
       return keepRefusal(thrown);
     }
   }
 
-  async #divideCached(frame: Frame, replicaSetId: number): Promise<Divided | QuireError> {
-    const key = `${ConversionCache.keyOf(replicaSetId, frame)}/${frame.offsetSpan}`;
-    return this.#cache.find(key) ?? (await this.#cache.convert(key, () => this.#divideInSlices(frame).catch(keepRefusal)));
+  async #divideCached(frame: Frame, { replicaSetId, recordBytesMax }: SelectionRequest): Promise<Divided | QuireError> {
+    const key = `${ConversionCache.keyOf(replicaSetId, frame)}/${frame.offsetSpan}/${recordBytesMax}`;
+    return this.#cache.find(key) ?? (await this.#cache.convert(key, () => this.#divideInSlices(frame, recordBytesMax).catch(keepRefusal)));
   }
 
-  async #divideInSlices(frame: Frame): Promise<Divided> {
+  async #divideInSlices(frame: Frame, recordBytesMax: number | undefined): Promise<Divided> {
     const body = await this.#plainBody(frame);
-    return { body, ends: (await this.#records.layoutInSlices(body, frame.batch.recordCount, this.#pause)).ends };
+    return { body, ends: (await this.#records.layoutInSlices(body, frame.batch.recordCount, this.#pause, recordBytesMax)).ends };
   }
 
   #plainBody(frame: Frame): Buffer | Promise<Buffer> {

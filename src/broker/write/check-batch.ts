@@ -5,6 +5,7 @@ import { Compression, type CompressionCode, type RecordBatchHeader } from "../..
 import { walkRecords } from "../../base/records/records-walk.js";
 import { LARGE_RECORD_REMEDY, type SizeLimits } from "../../base/topics/size-limits.js";
 import type { OfferedBatch } from "../data-plane-port.js";
+import { bytesBesideValue, type RecordCursor } from "../formats/record-codec.js";
 
 /**
  * Checks a batch without decoding its records. Returns its header, completed with the fields that the client has omitted.
@@ -56,6 +57,19 @@ export function checkBatch(batch: OfferedBatch, { recordBytesMax, batchBytesMax 
     crc32: computed,
     uncompressedBytes,
   };
+}
+
+/** @throws QuireError RECORD_TOO_LARGE if the key and the headers of a record exceed their limit, CORRUPT_BATCH */
+export function checkOnlyValuesLarge(cursor: RecordCursor): void {
+  const limit = limits.keyAndHeadersBytes;
+  while (cursor.next()) {
+    const bytes = bytesBesideValue(cursor);
+    if (bytes <= limit) continue;
+    refuse("RECORD_TOO_LARGE", "records", `the key and the headers of a record have ${bytes} bytes; the limit is ${limit}; put large data into the value`, {
+      bytes,
+      limit,
+    });
+  }
 }
 
 /** Whether an uncompressed batch of Quire's format leaves its largest timestamp to the broker. */

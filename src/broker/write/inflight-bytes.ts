@@ -1,6 +1,10 @@
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
+import { isLarge } from "../../base/topics/size-limits.js";
+
+/** With the default limit, two of the largest batches are written at a time. */
+const LARGE_TIMES = 2;
 
 /**
  * Limits the memory of admitted batches. A new batch is admitted if their total size is below the limit, so the total can exceed the limit by less than one
@@ -12,6 +16,7 @@ export class InflightBytes {
   #bytes = 0;
   #waiting = new Set<() => void>();
   #isScheduled = false;
+  #large: InflightBytes | undefined;
 
   constructor(max: number, clock: Clock) {
     assert(max > 0, "some bytes may be in flight");
@@ -23,8 +28,22 @@ export class InflightBytes {
     return this.#bytes;
   }
 
+  /** The budget of large batches. Each of them would otherwise stop all other producers until it is committed. */
+  get large(): InflightBytes {
+    this.#large ??= new InflightBytes(LARGE_TIMES * this.max, this.#clock);
+    return this.#large;
+  }
+
   /** @throws QuireError THROTTLED */
   take(bytes: number): void {
+    this.#budgetOf(bytes).#take(bytes);
+  }
+
+  #budgetOf(bytes: number): InflightBytes {
+    return isLarge(bytes) ? this.large : this;
+  }
+
+  #take(bytes: number): void {
     if (this.#bytes >= this.max) {
       throw new QuireError(
         "THROTTLED",
@@ -40,13 +59,14 @@ export class InflightBytes {
 
   /** Like `take`, for a batch that was admitted earlier and has waited since. The limit does not apply again. */
   takeAgain(bytes: number): void {
-    this.#bytes += bytes;
+    this.#budgetOf(bytes).#bytes += bytes;
   }
 
   give(bytes: number): void {
-    this.#bytes -= bytes;
-    assert(this.#bytes >= 0, "no more bytes are returned than were taken");
-    this.#schedule();
+    const budget = this.#budgetOf(bytes);
+    budget.#bytes -= bytes;
+    assert(budget.#bytes >= 0, "no more bytes are returned than were taken");
+    budget.#schedule();
   }
 
   /**

@@ -6,10 +6,10 @@ import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import type { Duplicate } from "../../base/queues/job-options.js";
 import { BodyFormat } from "../../base/records/frame.js";
-import type { RecordBatchHeader } from "../../base/records/record-batch.js";
+import { Compression, type RecordBatchHeader } from "../../base/records/record-batch.js";
 import { metadataNotRead } from "../../base/refusals.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
-import { filledBatchBytesOf, sizeLimitsOf } from "../../base/topics/size-limits.js";
+import { filledBatchBytesOf, isLarge, sizeLimitsOf } from "../../base/topics/size-limits.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";
 import { type Committed, EntryKind, type Placed, type Replica } from "../../replica/replica-ports.js";
 import { checkKeys } from "../compaction/check-keys.js";
@@ -29,7 +29,7 @@ import type { Reservation } from "../queues/message-limits/length-admission.js";
 import { checkTransactional } from "../transactions/check-transactional.js";
 import type { LocalTransactions } from "../transactions/local-transactions.js";
 import type { AdmittedTransaction } from "../transactions/transactions-port.js";
-import { checkBatch, omitsLargestTimestamp } from "./check-batch.js";
+import { checkBatch, checkOnlyValuesLarge, omitsLargestTimestamp } from "./check-batch.js";
 import type { InflightBytes } from "./inflight-bytes.js";
 
 export interface ProduceOptions extends ConfirmOptions {
@@ -185,6 +185,8 @@ function admit(options: ProduceOptions, request: ProduceRequest, transaction: Ad
   if (!options.view.ready && bytes > Math.min(sizes.recordBytesMax, sizes.batchBytesMax) && bytes <= limits.largeBatchBytes)
     throw metadataNotRead(options.view.self);
   const batch = checkBatch(request.batch, sizes);
+  if (isLarge(bytes) && batch.compression === Compression.none && request.batch.kafka === undefined)
+    checkOnlyValuesLarge(options.records.cursor(request.batch.body));
   if (omitsLargestTimestamp(request.batch))
     Object.assign(batch, { maxTimestampMs: largestTimestampMs(batch.baseTimestampMs, options.records.cursor(request.batch.body)) });
   const merger = options.mergers.of(replica);

@@ -1,7 +1,8 @@
 import type { Readable } from "node:stream";
 import { QuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
 import { isBlank, type LineFormat, type LineRecord, parseLine } from "./parse-line.js";
-import { binaryLines, textLines } from "./split-lines.js";
+import { binaryLines, lineBytesMaxFor, textLines } from "./split-lines.js";
 
 /** The maximum number of lines that are sent and not yet acknowledged. The client also has a limit in bytes. */
 const LINES_IN_FLIGHT_MAX = 5_000;
@@ -55,9 +56,11 @@ export class LineSender {
     };
     this.#stopReading = stopReading;
     const { encoding, format } = this.#options;
+    // The client may not know the topic's limit yet.
+    const bytesMax = lineBytesMaxFor(limits.largeRecordBytes);
     interrupted.addEventListener("abort", stopReading, { once: true });
     try {
-      for await (const group of encoding === "binary" ? binaryLines(input) : textLines(input, encoding)) {
+      for await (const group of encoding === "binary" ? binaryLines(input, undefined, bytesMax) : textLines(input, encoding, bytesMax)) {
         for (const line of group) {
           if (this.fatalError !== undefined) return;
           this.#lineNumber += 1;

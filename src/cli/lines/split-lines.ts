@@ -11,7 +11,7 @@ const BYTE_ORDER_MARK = Buffer.from("\uFEFF");
  * Reading ends with an error if a line has not ended after this many bytes. This is more than the limit for records, so
  * that the client refuses a record that is slightly too large. The client's error names the limit that applies.
  */
-const LINE_BYTES_MAX = limits.requestBytes;
+export const lineBytesMaxFor = (recordBytesMax = 0): number => Math.max(limits.requestBytes, recordBytesMax + limits.recordBytes);
 /** The maximum length of the text that an error message shows before an invalid byte. */
 const CONTEXT_CHARACTERS_MAX = 20;
 
@@ -24,10 +24,10 @@ const CONTEXT_CHARACTERS_MAX = 20;
  * @throws QuireError RECORD_TOO_LARGE for a line that is too long, INVALID_FIELD for a line that is not text. All lines
  * before it are yielded first.
  */
-export async function* textLines(input: AsyncIterable<Buffer | string>, stated?: string): AsyncGenerator<Buffer[]> {
+export async function* textLines(input: AsyncIterable<Buffer | string>, stated?: string, bytesMax = lineBytesMaxFor()): AsyncGenerator<Buffer[]> {
   const { encoding, chunks } = await decodeText(input, stated);
   let count = 0;
-  for await (const group of binaryLines(chunks, splitAtReturns)) {
+  for await (const group of binaryLines(chunks, splitAtReturns, bytesMax)) {
     const invalid = group.findIndex((line) => !isUtf8(line));
     const valid = invalid === -1 ? group : group.slice(0, invalid);
     if (valid.length > 0) yield valid.map(trimmed);
@@ -45,6 +45,7 @@ export async function* textLines(input: AsyncIterable<Buffer | string>, stated?:
 export async function* binaryLines(
   input: AsyncIterable<Buffer | string>,
   splitSingle: (stream: Buffer) => Buffer[] = (stream) => [stream],
+  bytesMax = lineBytesMaxFor(),
 ): AsyncGenerator<Buffer[]> {
   let rest: Buffer[] = [];
   let restBytes = 0;
@@ -65,7 +66,7 @@ export async function* binaryLines(
     }
     if (group.length > 0) yield group;
     count += group.length;
-    if (restBytes > LINE_BYTES_MAX) throw tooLong(count + 1);
+    if (restBytes > bytesMax) throw tooLong(count + 1, bytesMax);
   }
   if (restBytes > 0) yield count === 0 ? splitSingle(Buffer.concat(rest)) : [Buffer.concat(rest)];
 }
@@ -87,10 +88,10 @@ function trimmed(line: Buffer): Buffer {
   return end - start === line.length ? line : line.subarray(start, end);
 }
 
-const tooLong = (number: number): QuireError =>
+const tooLong = (number: number, bytesMax: number): QuireError =>
   new QuireError(
     "RECORD_TOO_LARGE",
-    `line ${number} is longer than ${formatBytes(LINE_BYTES_MAX)}; ${sentBefore(number)}. Is the input text, with one record in a line?`,
+    `line ${number} is longer than ${formatBytes(bytesMax)}; ${sentBefore(number)}. Is the input text, with one record in a line?`,
   );
 
 function notText(line: Buffer, number: number, encoding: string): QuireError {

@@ -2,6 +2,7 @@ import { QuireError } from "../../base/errors.js";
 import { QUEUES_LEVEL } from "../../base/feature-level.js";
 import { limits } from "../../base/limits.js";
 import { partitionNotFound, queuesNotEnabled } from "../../base/refusals.js";
+import { LARGE_RECORD_REMEDY } from "../../base/topics/size-limits.js";
 import { closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { MetadataCache, TopicRoute } from "../connection/metadata-cache.js";
@@ -311,14 +312,17 @@ export class TopicWriter {
   }
 }
 
-/** The limit of the brokers can be lower than that of a topic, if it was lowered after the topic was created. */
+/**
+ * The size up to which a batch is filled. A larger record has a batch of its own. The limit of the brokers can be lower than that of a topic, if it was lowered
+ * after the topic was created.
+ */
 export const batchBytesMaxOf = (cache: MetadataCache, route: TopicRoute): number =>
   Math.min(cache.limits?.batchBytesMax || limits.batchBytes, route.batchBytesMax || limits.batchBytes, limits.batchBytes);
 
 export const recordBytesMaxOf = (cache: MetadataCache, route: TopicRoute): number =>
-  Math.min(cache.limits?.recordBytesMax || limits.recordBytes, limits.recordBytes, batchBytesMaxOf(cache, route));
+  route.recordBytesMax || Math.min(cache.limits?.recordBytesMax || limits.recordBytes, limits.recordBytes, batchBytesMaxOf(cache, route));
 
 export function recordTooLarge(topic: string, bytes: number, limit: number): QuireError {
-  const message = `a record of ${bytes} bytes is too large for topic ${topic}; the limit is ${limit}; store large data elsewhere and send its location`;
+  const message = `a record of ${bytes} bytes is too large for topic ${topic}; the limit is ${limit}; ${LARGE_RECORD_REMEDY}`;
   return new QuireError("RECORD_TOO_LARGE", message, { details: { bytes, limit } });
 }

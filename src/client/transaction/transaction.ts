@@ -46,7 +46,7 @@ export class Transaction {
     if ((options as SendOptions | null)?.jobId !== undefined)
       refuse("jobId", "a record of a transaction cannot have a jobId; send it without the id, or outside of the transaction");
     checkNames("tx.send", options, NAMES);
-    this.add(topic.name, topic.prepare(value, options), topic.clusterId);
+    this.add(topic.name, topic.prepare(value, options), topic.clusterId, topic.recordBytesMax);
   }
 
   /** Adds a tombstone, like `Topic.sendTombstone`. @throws QuireError the errors of `send` */
@@ -55,12 +55,12 @@ export class Transaction {
     this.send(topic.withoutValues(), undefined, withTombstoneKey(key, options));
   }
 
-  /** @throws QuireError as `send` @internal */
-  add(topic: string, given: WriteRequest, clusterId?: string): void {
+  /** The commit checks the exact limit of the topic. @throws QuireError as `send` @internal */
+  add(topic: string, given: WriteRequest, clusterId?: string, bytesMax: number = limits.largeRecordBytes): void {
     if (this.#hasEnded) throw usedAfterEnd(topic);
-    const request = given.untraced !== undefined && recordSize(given) > limits.recordBytes ? given.untraced : given;
+    const request = given.untraced !== undefined && recordSize(given) > bytesMax ? given.untraced : given;
     const bytes = recordSize(request);
-    if (bytes > limits.recordBytes) throw recordTooLarge(topic, bytes, limits.recordBytes);
+    if (bytes > bytesMax) throw recordTooLarge(topic, bytes, bytesMax);
     if (this.records.length >= RECORDS_MAX) throw tooLarge(`more than ${RECORDS_MAX} records`);
     if (this.bytes + bytes > BYTES_MAX) throw tooLarge(`${this.bytes + bytes} bytes, and the limit is ${BYTES_MAX}`);
     this.records.push(new StagedRecord(topic, request, bytes, clusterId));

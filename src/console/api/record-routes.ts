@@ -11,7 +11,7 @@ import type { ApiRequest, PathValues, Route } from "./routes.js";
 import { timelyBatches } from "./timely-batches.js";
 
 const TIMEOUT_MS = 10_000;
-/** A record as bytes, as hexadecimal digits, as JSON, and as the text that the connection has not accepted yet. */
+/** A record as bytes, as hexadecimal digits, as JSON, and as the text that the connection has not accepted yet. A large record exceeds it, but is only previewed or downloaded. */
 const RECORD_MEMORY_BYTES = 7 * limits.recordBytes;
 const HEADERS_MAX = 100;
 const NULL_HEADER = { value: Buffer.alloc(0), isNull: true };

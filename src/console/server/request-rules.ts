@@ -10,7 +10,7 @@ import { isIP } from "node:net";
 import { limits } from "../../base/limits.js";
 import type { HttpProblem } from "./http-problem.js";
 
-/** The maximum size of a request's body. The largest record fits into it, in base64 and as text with escaped characters. */
+/** The maximum size of a request's body. The largest record of a usual topic fits into it, in base64 and as text with escaped characters. */
 const BODY_BYTES_MAX = 4 * limits.recordBytes;
 
 export interface RequestRules {

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import type { Metadata, ServerUnaryCall } from "@grpc/grpc-js";
+import type { Metadata } from "@grpc/grpc-js";
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { FULL_ACCESS } from "../../security/authorizer.js";
@@ -7,10 +7,9 @@ import { NO_QUOTA } from "../../security/quotas/call-quota.js";
 import type { SessionCall } from "../../security/session-call.js";
 import type { ConnectionSecurity } from "../../tls/connection-security.js";
 import { connectionOf } from "../../wire/server/call-connection.js";
+import type { ArrivingCall } from "../../wire/transport.js";
 import type { ClientConnection } from "../connections/client-connection.js";
 import type { StreamQuota } from "./stream-quota.js";
-
-type ReceivedCall = Pick<ServerUnaryCall<unknown, unknown>, "getPath" | "getPeer" | "metadata" | "sendMetadata">;
 
 /**
  * A function that runs for every call, unary or stream, before the handler of the call. It may throw a `QuireError` to refuse the call, return a promise to
@@ -46,12 +45,12 @@ export class ActiveCall {
   guards: Partial<SessionCall> | undefined;
   /** Counts the messages of a stream, if a step has set it. */
   listedConnection: Pick<ClientConnection, "countRequest"> | undefined;
-  readonly #call: ReceivedCall;
+  readonly #call: ArrivingCall;
   readonly #abort = new AbortController();
   readonly #endListeners: ((error: QuireError | undefined) => void)[] = [];
   #hasEnded = false;
 
-  constructor(call: ReceivedCall, { isStream, request, remainingMs }: ActiveCallOptions) {
+  constructor(call: ArrivingCall, { isStream, request, remainingMs }: ActiveCallOptions) {
     this.#call = call;
     this.method = call.getPath();
     this.isStream = isStream;

@@ -2,6 +2,7 @@ import { maySee } from "../../base/call-context.js";
 import { type QuireError, toQuireError } from "../../base/errors.js";
 import { limits, MIB, queueLimits } from "../../base/limits.js";
 import type { ProduceRequest as LocalProduceRequest, ProduceResult as LocalProduceResult } from "../../broker/data-plane-port.js";
+import { fullAdmissionFor } from "../../broker/write/produce-admission.js";
 import { OutcomeOrder, type PendingBatch } from "../../routing/outcome-order.js";
 import { Runs } from "../../routing/runs.js";
 import { producerIdRefusal } from "../../security/producer-id-refusal.js";
@@ -101,9 +102,10 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
     if (held === undefined || this.#stream.hasEnded) return;
     const { batches } = held.message;
     for (let batch = batches[held.next]; batch !== undefined; batch = batches[held.next]) {
-      if (dataPlane.inflightBytes >= dataPlane.inflightBytesMax) {
+      const full = fullAdmissionFor(dataPlane, batch.batch?.body.length ?? 0);
+      if (full !== undefined) {
         this.#stream.read(false);
-        this.#cancelDrain = dataPlane.onDrain(() => {
+        this.#cancelDrain = full.onDrain(() => {
           this.#cancelDrain = undefined;
           this.#admit();
         });

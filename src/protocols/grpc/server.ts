@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.js";
 import { type Metrics, noOpMetrics } from "../../base/ports.js";
 import type { ConnectionRegistry } from "../../listener/connections/connection-registry.js";
-import type { CallStep } from "../../listener/grpc/active-call.js";
+import { ActiveCall, type CallStep } from "../../listener/grpc/active-call.js";
 import { GrpcConnections } from "../../listener/grpc/grpc-connections.js";
 import { withUndecodedRequests } from "../../listener/grpc/undecoded-request.js";
 import { UnsentAnswers } from "../../listener/grpc/unsent-answers.js";
@@ -9,7 +9,7 @@ import { EdgeMetrics } from "../../routing/edge-metrics.js";
 import type { Routing } from "../../routing/routing.js";
 import { publicServerOptions } from "../../wire/channel-options.js";
 import { bindServer, stopServer } from "../../wire/server/grpc-server.js";
-import type { CreateServer, RpcServer } from "../../wire/transport.js";
+import type { ArrivingCall, CreateServer, RpcServer } from "../../wire/transport.js";
 import { CallPipeline } from "./call-pipeline.js";
 import { countRefusedCalls } from "./count-refused-calls.js";
 import { decodeRequest } from "./decode-request.js";
@@ -71,6 +71,7 @@ export class PublicServer {
     this.#server.onConnection((connection) => listed.accept(connection));
     const login = [...(options.login === undefined ? [] : [options.login, loggedIn]), listed.step];
     const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...login, decodeRequest, ...steps];
+    this.#server.beforeLargeRequest?.((call) => logInEarly(call, options.login));
     const unsent = new UnsentAnswers();
     this.#calls = new CallPipeline(this.#edge, allSteps, { tunnel: options.tunnel, unsent });
     const server = unsent.measuring(withUndecodedRequests(this.#server));
@@ -152,6 +153,16 @@ export class PublicServer {
     this.#forwardedCalls?.closeStreams();
     const { clock } = this.#edge;
     await Promise.all([this.#forwardedRequests.close(clock, graceMs), stopServer(this.#server, clock, graceMs)]);
+  }
+}
+
+/** Checks the login of a call before its request has arrived. The steps of the call check it again. */
+async function logInEarly(call: ArrivingCall, login: CallStep | undefined): Promise<void> {
+  const active = new ActiveCall(call, { isStream: false, remainingMs: () => Number.POSITIVE_INFINITY });
+  try {
+    await login?.(active);
+  } finally {
+    active.end();
   }
 }
 

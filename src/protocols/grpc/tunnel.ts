@@ -5,11 +5,13 @@
 
 import { RELAY_LEVEL } from "../../base/feature-level.js";
 import { notConnected, relayNotEnabled } from "../../base/refusals.js";
+import { isLarge } from "../../base/topics/size-limits.js";
 import type { LocalQueues } from "../../broker/queues/local-queues.js";
 import type { BrokerInfo, ClusterView } from "../../cluster/view.js";
 import type { ActiveCall } from "../../listener/grpc/active-call.js";
 import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../../wire/broker-streams.js";
 import { DESTINATION_KEY, tunnelHeaders } from "../../wire/forwarding.js";
+import type { ProduceRequest } from "../../wire/messages/messages.js";
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../../wire/method.js";
 import { adminService, backupService, fetchService, groupService, produceService, queueService, transactionService } from "../../wire/services.js";
 import type { BrokerCalls } from "./broker-calls.js";
@@ -36,6 +38,9 @@ const METHODS: ReadonlyMap<string, Method> = new Map(
     backupService.RestoreJobs,
   ].map((method) => [method.path, method as unknown as Method]),
 );
+
+const hasLargeBatches = (request: unknown): boolean =>
+  isLarge((request as ProduceRequest).batches.reduce((sum, { batch }) => sum + (batch?.body.length ?? 0), 0));
 
 interface Route {
   readonly to: BrokerInfo;
@@ -71,7 +76,13 @@ export class Tunnel {
     const observer = tunnelledSubscriptions(call, this.#options.queues);
     const drains = call.method === produceService.Produce.path;
     const clientLost = call.method === transactionService.EndTransactions.path ? { clientLost: true } : undefined;
-    new TunnelledStream(stream, { open: (events) => this.#openAt(route, call, events), drains, clientLost, observer });
+    new TunnelledStream(stream, {
+      open: (events) => this.#openAt(route, call, events),
+      drains,
+      isLarge: drains ? hasLargeBatches : undefined,
+      clientLost,
+      observer,
+    });
     return true;
   }
 

@@ -19,6 +19,8 @@ export interface TunnelledStreamOptions {
   readonly open: (events: BrokerStreamEvents<Sized>) => BrokerStream<unknown>;
   /** Whether the other broker ends the stream soon after a half close, with the outcomes of all requests. */
   readonly drains: boolean;
+  /** Whether a request is so large that no further one is read until the other broker has accepted it. */
+  readonly isLarge?: ((request: unknown) => boolean) | undefined;
   /** The last message to the other broker if the client has gone. Without it, that broker cannot distinguish the end of the client from the end of this broker. */
   readonly clientLost?: unknown;
   readonly observer?: MessageObserver | undefined;
@@ -29,14 +31,16 @@ export class TunnelledStream implements BidiHandler<unknown> {
   readonly #client: ServerStream<unknown>;
   readonly #broker: BrokerStream<unknown>;
   readonly #drains: boolean;
+  readonly #isLarge: TunnelledStreamOptions["isLarge"];
   readonly #clientLost: unknown;
   readonly #observer: MessageObserver | undefined;
   #sending = 0;
   #shutdown: QuireError | undefined;
 
-  constructor(client: ServerStream<unknown>, { open, drains, clientLost, observer }: TunnelledStreamOptions) {
+  constructor(client: ServerStream<unknown>, { open, drains, isLarge, clientLost, observer }: TunnelledStreamOptions) {
     this.#client = client;
     this.#drains = drains;
+    this.#isLarge = isLarge;
     this.#clientLost = clientLost;
     this.#observer = observer;
     this.#broker = open({
@@ -55,10 +59,11 @@ export class TunnelledStream implements BidiHandler<unknown> {
   receive(message: unknown): void {
     if (this.#shutdown !== undefined) return;
     this.#observer?.request(message);
-    this.#sending += 1;
+    const weight = this.#isLarge?.(message) === true ? SENDING_MAX : 1;
+    this.#sending += weight;
     this.#readOrPause();
     this.#broker.send(message as never, () => {
-      this.#sending -= 1;
+      this.#sending -= weight;
       this.#readOrPause();
     });
   }

@@ -1,7 +1,9 @@
 import { messageOfRecord } from "../../base/amqp/message-record.js";
 import { countdown, ownCall } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
 import { plainHeader } from "../../base/records/record-batch.js";
+import { mayHaveLargeRecords } from "../../base/topics/size-limits.js";
 import type { RecordCodec } from "../../broker/formats/record-codec.js";
 import { LOAN_MS } from "../../broker/queues/limit-borrower.js";
 import type { QueueCluster } from "../../broker/queues/queues-port.js";
@@ -39,13 +41,15 @@ export const queueCluster = (routing: Routing, codec: RecordCodec): QueueCluster
   borrow: (group, demands) => askController(routing, { kind: "borrow", group, demands }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
 });
 
-/** Creates a topic with one partition that is as durable as the topic of the jobs. */
+/** Creates a topic with one partition that is as durable as the topic of the jobs, and accepts large records if that one does. */
 async function createDeadLetterTopic(routing: Routing, { topic, settings }: QueueGroupInfo): Promise<void> {
   const origin = routing.view.topic(topic);
   if (origin === undefined) return;
   const { replicas, writeQuorum, readQuorum } = origin;
+  // A dead letter has more headers than its record.
+  const sizes = mayHaveLargeRecords(origin.settings) ? { settings: { recordBytesMax: limits.largeRecordBytes } } : {};
   try {
-    await createTopic(routing, { name: settings.deadLetterTopic, replicas, writeQuorum, readQuorum }, ownCall(countdown(routing.clock, WRITE_MS)));
+    await createTopic(routing, { name: settings.deadLetterTopic, replicas, writeQuorum, readQuorum, ...sizes }, ownCall(countdown(routing.clock, WRITE_MS)));
   } catch (thrown) {
     if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_ALREADY_EXISTS")) throw thrown;
   }

@@ -1,3 +1,4 @@
+import type { Slots } from "../../base/algorithms/slots.js";
 import { QuireError } from "../../base/errors.js";
 import { indexPlus, type LogIndex } from "../../base/ids.js";
 import { KIB, MIB } from "../../base/limits.js";
@@ -129,10 +130,10 @@ export class LogReader {
   }
 
   #readSegment(segment: Segment, request: FrameRequest, memory: Buffer, ends: ReadEnds): Promise<Frame[]> {
-    const { state } = this.#options;
+    const { state, openSegments } = this.#options;
     // A complete segment is usually read once, by a consumer of old records or by a follower that catches up.
     const isReadOnce = segment !== state.head;
-    return this.#use(segment, (file, index) => readFrames(file, { segment, index, ends, isReadOnce, memory }, request));
+    return this.#use(segment, (file, index) => readFrames(file, { segment, index, ends, isReadOnce, memory, largeReads: openSegments.largeReads }, request));
   }
 
   #use<T>(segment: Segment, read: (file: OpenFile, index: OffsetIndex) => Promise<T>): Promise<T> {
@@ -149,13 +150,18 @@ interface SegmentRead {
   readonly isReadOnce: boolean;
   /** Used for chunks that fit into it, until one contains a requested frame. */
   readonly memory: Buffer;
+  readonly largeReads: Slots;
 }
 
 /**
  * Reads the requested frames in chunks. If the first frame is intact and a later one is damaged, the result ends before the damage, and the next read reports
  * it. If frames are missing at the end of the file, the whole read fails, even if it has found intact frames.
  */
-async function readFrames(file: OpenFile, { segment, index, ends, isReadOnce, memory: given }: SegmentRead, request: FrameRequest): Promise<Frame[]> {
+async function readFrames(
+  file: OpenFile,
+  { segment, index, ends, isReadOnce, memory: given, largeReads }: SegmentRead,
+  request: FrameRequest,
+): Promise<Frame[]> {
   const isOutline = request.detail === "outline";
   const found: Frame[] = [];
   const start = ends.find(segment, request.from) ?? index.atOrBeforeIndex(request.from);
@@ -165,8 +171,15 @@ async function readFrames(file: OpenFile, { segment, index, ends, isReadOnce, me
   let chunkBytes = isOutline ? OUTLINE_BYTES : Math.min(CHUNK_BYTES_MAX, usefulBytes(index, start, request));
   while (expected <= request.through) {
     const bytes = Math.max(0, Math.min(chunkBytes, segment.bytes - position));
-    if ((!isOutline && found.length > 0) || memory.length < bytes) memory = Buffer.allocUnsafeSlow(bytes);
-    const chunk = await readFully(file, memory.subarray(0, bytes), position, isReadOnce && !isOutline);
+    const slots = bytes > CHUNK_BYTES_MAX ? largeReads : undefined;
+    if (slots !== undefined) await slots.acquire();
+    let chunk: Buffer;
+    try {
+      if ((!isOutline && found.length > 0) || memory.length < bytes) memory = Buffer.allocUnsafeSlow(bytes);
+      chunk = await readFully(file, memory.subarray(0, bytes), position, isReadOnce && !isOutline);
+    } finally {
+      slots?.release();
+    }
     const part = framesIn(chunk, { ...request, expected, bytesMax: bytesLeft, atLeastOne: request.atLeastOne && found.length === 0 });
     if (part.problem !== undefined && found.length + part.frames.length === 0) throw corruptSegment(segment, position + part.bytes, part.problem);
     found.push(...part.frames);

@@ -1,3 +1,4 @@
+import { Slots } from "../../base/algorithms/slots.js";
 import { assert } from "../../base/assert.js";
 import { KIB } from "../../base/limits.js";
 import { decodeCheckedJson, encodeCheckedJson } from "../checked-json.js";
@@ -8,6 +9,8 @@ import { walkHeaders } from "./segment-walk.js";
 
 /** The minimum distance between two frames in a rebuilt offset index, in bytes. */
 const REBUILT_EVERY_BYTES = 128 * KIB;
+/** Leaves threads for the writes and syncs of other logs. */
+const LARGE_READS_MAX = 2;
 
 interface OpenSegment {
   readonly file: Promise<OpenFile>;
@@ -26,6 +29,8 @@ interface SavedIndex {
 
 /** The most recently used segments of all logs of a broker: their files, open for reading, and the offset indexes of complete segments. */
 export class OpenSegments {
+  /** Limits the reads of large frames in all logs. A reader asks for a megabyte, and cannot know that it will get many more. */
+  readonly largeReads = new Slots(LARGE_READS_MAX);
   readonly #files: Files;
   readonly #max: number;
   /** The least recently used segment is the first. */

@@ -26,7 +26,7 @@ const NULL_BYTES = 2;
 
 export interface EncodedRecords {
   readonly bytes: Buffer;
-  /** The position after each record. A record begins where the one before it ends. One above `limits.responseBytes` is left out, and has no bytes. */
+  /** The position after each record. A record begins where the one before it ends. One that is too large for any topic is left out, and has no bytes. */
   readonly ends: Int32Array;
 }
 
@@ -68,8 +68,9 @@ export class FollowedRecordsEncoder {
     const sliceEnd = cursor.end + bytes;
     while (cursor.next()) {
       if (this.#count === recordCount) throw new QuireError("CORRUPT_BATCH", `the batch has more than the ${recordCount} records that it states`);
-      // The headers of a larger record could take gigabytes as objects.
-      if (cursor.bytes <= limits.responseBytes) this.#append();
+      const valueBytes = cursor.valueStart < 0 ? 0 : cursor.valueEnd - cursor.valueStart;
+      // Larger headers could take gigabytes as objects.
+      if (cursor.bytes - valueBytes <= limits.responseBytes && cursor.bytes <= limits.largeBatchBytes) this.#append();
       this.#ends[this.#count++] = this.#length;
       if (cursor.end >= sliceEnd) return undefined;
     }

@@ -1,13 +1,23 @@
 import type * as http2 from "node:http2";
 import type { Socket } from "node:net";
-import type { Writable } from "node:stream";
-import { type ChannelOptions, Server, type ServerCredentials, type ServiceDefinition, type UntypedServiceImplementation } from "@grpc/grpc-js";
+import {
+  type ChannelOptions,
+  Server,
+  type ServerCredentials,
+  type ServerDuplexStream,
+  type ServiceDefinition,
+  type UntypedServiceImplementation,
+} from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
+import { systemClock } from "../../base/system-ports.js";
+import { USUAL_REQUEST_BYTES } from "../channel-options.js";
 import { serverCredentials } from "../credentials.js";
-import type { CreateServer, RpcServer, ServerConnection, ServerSecurity } from "../transport.js";
+import type { ArrivingCall, CreateServer, RpcServer, ServerConnection, ServerSecurity } from "../transport.js";
 import { dropDistantDeadline } from "./drop-distant-deadline.js";
+import { LargeRequests } from "./large-requests.js";
+import { LargeResponses } from "./large-responses.js";
 import { OpenSessions } from "./open-sessions.js";
 import { refuseMalformed } from "./refuse-malformed.js";
 import { serverConnection } from "./server-connection.js";
@@ -19,9 +29,13 @@ interface Internals {
   createHttp2Server(credentials: ServerCredentials): http2.Http2Server;
 }
 
+type StreamCall = ServerDuplexStream<unknown, unknown>;
+
 export interface GrpcServerOptions extends ChannelOptions {
   /** The time in milliseconds after which a silent connection is closed. Does not apply after the client has sent its HTTP/2 settings. */
   readonly silenceMsMax?: number;
+  /** Replaces the budgets of large requests and of large responses. */
+  readonly largeBytesMax?: number;
 }
 
 const SILENCE_MS_MAX = 5_000;
@@ -29,7 +43,7 @@ const SILENCE_MS_MAX = 5_000;
 const STREAM_ID_MAX = 2 ** 31 - 2 ** 24;
 
 /**
- * A gRPC server on a real network, with seven additions to the server of grpc-js:
+ * A gRPC server on a real network, with eight additions to the server of grpc-js:
  * - A larger HTTP/2 receive window. grpc-js 1.14 fixes a server's window at 64 KiB, so a stream of large messages would spend most of its time waiting for
  *   window updates (grpc-node PR 3058).
  * - Many messages of a stream in one turn of the event loop (`writeTogether`).
@@ -38,17 +52,24 @@ const STREAM_ID_MAX = 2 ** 31 - 2 ** 24;
  * - TLS and the limits before a login, from `ServerGuard`. grpc-js itself can neither accept TLS and plaintext on one port nor pace handshakes.
  * - A graceful close of a connection before its stream ids run out, after a billion calls. A client of grpc-js would keep it, and fail every further call.
  * - Deadlines of any distance (`dropDistantDeadline`).
+ * - Budgets for messages with large records (`LargeRequests`, `LargeResponses`).
  */
 export class GrpcServer extends Server implements RpcServer {
   readonly #sessions = new OpenSessions();
   readonly #guard: ServerGuard;
+  readonly #largeRequests: LargeRequests | undefined;
   readonly #sockets = new Set<Socket>();
   #connections = 0;
   #accepted: ((connection: ServerConnection) => void) | undefined;
 
-  constructor({ silenceMsMax = SILENCE_MS_MAX, ...options }: GrpcServerOptions, security: ServerSecurity = {}) {
+  constructor({ silenceMsMax = SILENCE_MS_MAX, largeBytesMax, ...options }: GrpcServerOptions, security: ServerSecurity = {}) {
     const guard = new ServerGuard(security);
-    super({ ...options, ...guard.options, interceptors: [...guard.interceptors, refuseMalformed] });
+    const clock = security.strangers?.clock ?? systemClock;
+    const usualBytes: number | undefined = options[USUAL_REQUEST_BYTES];
+    const largeRequests = usualBytes === undefined ? undefined : new LargeRequests({ clock, usualBytes, bytesMax: largeBytesMax });
+    const large = largeRequests === undefined ? [] : [largeRequests.intercept, new LargeResponses(clock, largeBytesMax).intercept];
+    super({ ...options, ...guard.options, interceptors: [...large, ...guard.interceptors, refuseMalformed] });
+    this.#largeRequests = largeRequests;
     this.#guard = guard;
     const internals = this as unknown as Internals;
     const create = internals.createHttp2Server.bind(this);
@@ -104,6 +125,10 @@ export class GrpcServer extends Server implements RpcServer {
     this.#guard.loggedIn(address);
   }
 
+  beforeLargeRequest(check: (call: ArrivingCall) => Promise<void>): void {
+    if (this.#largeRequests !== undefined) this.#largeRequests.checkCaller = check;
+  }
+
   get connections(): number {
     return this.#connections;
   }
@@ -111,10 +136,11 @@ export class GrpcServer extends Server implements RpcServer {
   override addService(service: ServiceDefinition, handlers: UntypedServiceImplementation): void {
     const adapted = { ...handlers };
     for (const [name, { responseStream }] of Object.entries(service)) {
-      const handler = handlers[name] as ((call: Writable) => void) | undefined;
+      const handler = handlers[name] as ((call: StreamCall) => void) | undefined;
       if (!responseStream || handler === undefined) continue;
-      adapted[name] = (call: Writable) => {
+      adapted[name] = (call: StreamCall) => {
         writeTogether(call);
+        this.#largeRequests?.handlerReads(call);
         handler.call(handlers, call);
       };
     }

@@ -35,7 +35,7 @@ export class ServerGuard {
     this.#strangers = strangers?.limits.connections === undefined ? undefined : new StrangerConnections(strangers.limits.connections);
   }
 
-  /** They must be the first interceptors of the server. */
+  /** No interceptor that wraps the call may come before them. */
   get interceptors(): ServerInterceptor[] {
     return [...(this.#unfinished === undefined ? [] : [this.#unfinished.limitDecompression]), ...(this.#gate === undefined ? [] : [this.#tellConnection])];
   }

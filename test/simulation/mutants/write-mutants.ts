@@ -55,6 +55,6 @@ export const writeMutants: readonly Mutant[] = [
   inUnit("quotas are not charged", WRITE, "[awaitQuota, ", "["),
   inUnit("a full queue does not hold back its writers", WRITE, "queues.some((queue) => queue.isFull)", "false"),
   inUnit("one stalled partition may take all memory", QUEUE, " * FREE_SHARE", ""),
-  inUnit("other producers take all freed memory of the leader", QUEUE, "dataPlane.inflightBytes >= dataPlane.inflightBytesMax", "false"),
+  inUnit("other producers take all freed memory of the leader", QUEUE, "full !== undefined", "false"),
   inUnit("idle queues are kept", "routing/streams/write/writer.js", "queue.mayBeFreed && !queue.wasUsed", "false"),
 ];

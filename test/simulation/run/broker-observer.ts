@@ -62,7 +62,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
       },
       peers: {
         queuedBytes: (to) => options.peers.queuedBytes(to),
-        trackTransit: (to) => options.peers.trackTransit?.(to),
+        trackTransit: (to, withLarge) => options.peers.trackTransit?.(to, withLarge),
         takesRecords: (to) => options.peers.takesRecords(to),
         send: (to, envelope) => {
           if (process.isAlive) cluster.findChecker(envelope.replicaSetId)?.sent(envelope.from, envelope.to, envelope.message);

@@ -22,7 +22,7 @@ function note<Value>(values: Value[], at: number, value: Value, blank: Value): v
 
 /** The jobs that are collected for one lease, in the order in which they should begin. */
 export class LeaseDraft {
-  /** A lease is full at this size. Two such leases and the largest record still fit into the 4 MiB of gRPC. */
+  /** A lease is full at this size. Two such leases and the largest record of a usual topic still fit into the 4 MiB of gRPC. */
   static readonly BYTES_MAX = 512 * KIB;
   readonly offsets: number[] = [];
   readonly #runs: Run[] = [];

@@ -140,7 +140,7 @@ export class AppendedBatch implements JobBatch {
 
 export function laidOut(body: Buffer, count: number, codec: RecordCodec): LaidOut | QuireError {
   try {
-    return { body, layout: codec.layout(body, count) };
+    return { body, layout: codec.layout(body, count, body.length) };
   } catch (thrown) {
     if (thrown instanceof QuireError) return thrown;
     throw thrown;
@@ -174,7 +174,7 @@ export class CarriedBatch implements JobBatch {
   }
 
   key(position: number): number {
-    return this.size(position) === 0 ? 0 : (this.#codec.layout(this.slice(position), 1).keys[0] ?? 0);
+    return this.size(position) === 0 ? 0 : (this.#codec.layout(this.slice(position), 1, this.size(position)).keys[0] ?? 0);
   }
 
   job(position: number): IndexedJob | undefined {

@@ -1,6 +1,8 @@
 import { QuireError, toQuireError } from "../../../base/errors.js";
 import { indexPlus, type LogIndex, logIndex, offset as toOffset } from "../../../base/ids.js";
+import { limits } from "../../../base/limits.js";
 import { BodyFormat, endOffsetOf, type Frame, hasPlainBody, hasRecords, isCompressed } from "../../../base/records/frame.js";
+import { servedBytesMaxOf } from "../../../base/topics/size-limits.js";
 import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
 import { compactedFrames } from "../../compaction/compacted-frames.js";
 import { compactedOffset } from "../../readable-range.js";
@@ -172,13 +174,15 @@ export class JobBatches {
   }
 
   async #uncompress(frame: Frame): Promise<LaidOut> {
-    const { records, clock } = this.#services;
+    const { records, clock, view } = this.#services;
     const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
     const { baseOffset, batch } = frame;
     const body = await (frame.bodyFormat === BodyFormat.kafkaBatch
       ? records.fromKafka({ baseOffset, baseTimestampMs: batch.baseTimestampMs, body: frame.body }, pause)
       : records.uncompress(frame));
-    return { body, layout: await records.layoutInSlices(body, batch.recordCount, pause) };
+    // Until the view is ready, it may lack the topic's setting, and a job that is too large becomes a dead letter for good.
+    const recordBytesMax = view.ready ? servedBytesMaxOf(view.partitionOf(this.#replica.replicaSetId)?.topic.settings) : limits.largeBatchBytes;
+    return { body, layout: await records.layoutInSlices(body, batch.recordCount, pause, recordBytesMax) };
   }
 
   async #readPiece(offset: number): Promise<JobBatch | undefined> {

@@ -42,7 +42,7 @@ export class JobIntake {
     const { services, replica } = this.#partition;
     const nowMs = services.nowMs();
     this.#check(batch, given, nowMs);
-    const keys = batch.compression === Compression.none ? services.records.layout(batch.body, batch.recordCount).keys : undefined;
+    const keys = batch.compression === Compression.none ? services.records.layout(batch.body, batch.recordCount, batch.body.length).keys : undefined;
     const newIds = new Map<string, IndexedJob>();
     const duplicates: Duplicate[] = [];
     const jobs = given.map(({ position, keyHash: hash, options }): IndexedJob => {

@@ -2,6 +2,7 @@ import { QuireError } from "../../../base/errors.js";
 import { limits } from "../../../base/limits.js";
 import { onAbort } from "../../../base/on-abort.js";
 import type { Timer } from "../../../base/ports.js";
+import { mayHaveLargeRecords } from "../../../base/topics/size-limits.js";
 import type { FetchedBatch } from "../../../routing/fetch.js";
 import type { FollowedBatches } from "../../../routing/streams/follow/feed-reader.js";
 import { followTopic } from "../../../routing/streams/follow.js";
@@ -31,6 +32,7 @@ export interface FollowShared {
 export class FollowStream implements StreamHandler {
   readonly #shared: FollowShared;
   readonly #stream: ServerStream<Init<FollowResponse>>;
+  readonly #topic: string;
   #topicId = "";
   /** The content of the next message. */
   #records: Buffer[] = [];
@@ -42,6 +44,7 @@ export class FollowStream implements StreamHandler {
   constructor(shared: FollowShared, request: FollowRequest, stream: ServerStream<Init<FollowResponse>>) {
     this.#shared = shared;
     this.#stream = stream;
+    this.#topic = request.topic;
     shared.memory.streams.add(stream);
     stream.serve(this, limits.sharedMessageBytes);
     this.#run(request).catch((thrown: unknown) => {
@@ -101,19 +104,20 @@ export class FollowStream implements StreamHandler {
     const { bytes, ends } = records;
     const start = ends[first - 1] ?? 0;
     const roomBytes = this.#shared.memory.shareBytes - this.#recordBytes;
+    const bytesMax = mayHaveLargeRecords(this.#shared.edge.view.topic(this.#topic)?.settings) ? limits.largeBatchBytes : limits.responseBytes;
     let [next, end] = [first, start];
     for (; next < recordCount; next++) {
       const recordEnd = ends[next] as number;
       const isOnly = next === first && this.#records.length === 0;
-      const isTooLarge = recordEnd === end || recordEnd - end > limits.responseBytes;
-      if (isTooLarge && isOnly) throw unreadable(tooLarge(), partition, baseOffset + next, baseOffset + next + 1);
+      const isTooLarge = recordEnd === end || recordEnd - end > bytesMax;
+      if (isTooLarge && isOnly) throw unreadable(tooLarge(bytesMax), partition, baseOffset + next, baseOffset + next + 1);
       if (isTooLarge || (recordEnd - start > roomBytes && !isOnly)) break;
       end = recordEnd;
     }
     if (next === first) return first;
     const slice = bytes.subarray(start, end);
     // A slice would keep the whole batch in memory while it waits for a slow client.
-    this.#records.push(bytes.length > limits.responseBytes ? Buffer.from(slice) : slice);
+    this.#records.push(bytes.length - slice.length > limits.responseBytes ? Buffer.from(slice) : slice);
     this.#recordBytes += slice.length;
     this.#offsets.set(partition, baseOffset + next);
     return next;
@@ -145,9 +149,9 @@ export class FollowStream implements StreamHandler {
   }
 }
 
-const tooLarge = (): QuireError =>
-  new QuireError("RECORD_TOO_LARGE", `the record is above the limit of ${limits.responseBytes} bytes, and only Subscribe and Fetch can send it`, {
-    details: { limit: limits.responseBytes },
+const tooLarge = (limit: number): QuireError =>
+  new QuireError("RECORD_TOO_LARGE", `the record is above the limit of ${limit} bytes, and only Subscribe and Fetch can send it`, {
+    details: { limit },
   });
 
 const unreadable = (cause: QuireError, partition: number, offset: number, nextOffset: number): QuireError =>

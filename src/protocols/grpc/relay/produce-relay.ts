@@ -3,6 +3,7 @@ import { type NodeId, offset } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { NoAnswerError } from "../../../base/no-answer-error.js";
 import { Acks } from "../../../base/records/record-batch.js";
+import { isLarge } from "../../../base/topics/size-limits.js";
 import type { ProduceRequest as LocalProduceRequest } from "../../../broker/data-plane-port.js";
 import type { BrokerInfo } from "../../../cluster/view.js";
 import type { WrittenRecords } from "../../../routing/append.js";
@@ -21,24 +22,28 @@ const JOB_BYTES = 320;
 
 /**
  * Sends this broker's batches on one Produce stream to each other broker. The leader answers each partition on its own, and stops reading only when its memory
- * for all producers is full. A partition has one batch in flight, so a stalled partition holds up no other.
+ * for all producers is full. A partition has one batch in flight, so a stalled partition holds up no other. Large batches have a second stream, because
+ * the leader has separate memory for them, and the others must not wait while it is full.
  */
 export class ProduceRelay implements WriteRelay {
   readonly #streams: Streams;
   readonly #open = new Map<NodeId, RelayStream>();
+  readonly #openForLarge = new Map<NodeId, RelayStream>();
 
   constructor(streams: Streams) {
     this.#streams = streams;
   }
 
   produce(to: BrokerInfo, request: LocalProduceRequest, done: Done): () => void {
-    const stream = this.#open.get(to.nodeId) ?? new RelayStream(this.#streams, to, () => this.#open.delete(to.nodeId));
-    this.#open.set(to.nodeId, stream);
+    const open = isLarge(request.batch.body.length) ? this.#openForLarge : this.#open;
+    const stream = open.get(to.nodeId) ?? new RelayStream(this.#streams, to, () => open.delete(to.nodeId));
+    open.set(to.nodeId, stream);
     return stream.add(request, done);
   }
 
   flush(): void {
     for (const stream of this.#open.values()) stream.flush();
+    for (const stream of this.#openForLarge.values()) stream.flush();
   }
 }
 

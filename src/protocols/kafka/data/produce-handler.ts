@@ -3,6 +3,7 @@ import { InvariantError } from "../../../base/assert.js";
 import { QuireError, toQuireError } from "../../../base/errors.js";
 import type { AcksName } from "../../../base/records/record-batch.js";
 import type { ProduceResult } from "../../../broker/data-plane-port.js";
+import { fullAdmissionFor } from "../../../broker/write/produce-admission.js";
 import { EdgeMetrics } from "../../../routing/edge-metrics.js";
 import { isMissing } from "../../../routing/topic-lookup.js";
 import { producerIdRefusal } from "../../../security/producer-id-refusal.js";
@@ -93,7 +94,10 @@ export class ProduceHandler {
           const result: PartitionResult = { index, errorCode, errorMessage: null, baseOffset: -1 };
           results.push(result);
           if (errorCode !== ErrorCode.NONE) continue;
-          while (dataPlane.inflightBytes >= dataPlane.inflightBytesMax) await new Promise<void>((resolve) => dataPlane.onDrain(resolve));
+          const bytes = records?.length ?? 0;
+          for (let full = fullAdmissionFor(dataPlane, bytes); full !== undefined; full = fullAdmissionFor(dataPlane, bytes)) {
+            await new Promise<void>((resolve) => full?.onDrain(resolve));
+          }
           let waiting: Promise<void> | undefined;
           const outcome = new Promise<Outcome>((done) => {
             waiting = this.#write(request, call, { topic: name, partition: index, records }, done);

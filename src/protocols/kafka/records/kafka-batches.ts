@@ -5,6 +5,7 @@ import { ConversionCache } from "../../../base/records/conversion-cache.js";
 import type { Frame } from "../../../base/records/frame.js";
 import { KafkaBatchAt, KafkaCompression } from "../../../base/records/kafka-batch.js";
 import { Compression } from "../../../base/records/record-batch.js";
+import { isLarge } from "../../../base/topics/size-limits.js";
 import { loadCodec } from "../../../wire/compression/codecs.js";
 import { uncompressBatch } from "../../../wire/compression/uncompress-batch.js";
 import { writeBatchHeader } from "./batch-header.js";
@@ -25,7 +26,8 @@ export class KafkaBatches {
 
   /**
    * Returns a committed frame of `BodyFormat.quireRecords` as a complete Kafka batch, with the frame's term as its leader epoch and without a producer. The
-   * result is shared and must not be changed. It may be larger than the frame: it is compressed, with gzip, only if it would exceed `limits.batchBytes`.
+   * result is shared and must not be changed. It may be larger than the frame: it is compressed, with gzip, only if it would exceed `limits.batchBytes`,
+   * or a large frame by that much.
    *
    * @param partition identifies the partition in the cache, for example by its topic id and number
    * @throws QuireError CORRUPT_BATCH, UNSUPPORTED; at once or as a rejection
@@ -45,7 +47,8 @@ export class KafkaBatches {
     const conversion = new RecordsToKafka(frame.batch, isCompressed ? await uncompressBatch(nameOf(frame), frame.batch, frame.body) : frame.body);
     while (advance(conversion, frame, SLICE_BYTES)) await new Promise<void>((resolve) => this.#clock.soon(resolve));
     const plain = conversion.output.written;
-    if (plain.length <= limits.batchBytes) return withHeader(plain, frame, conversion, KafkaCompression.none);
+    const bytesMax = limits.batchBytes + (isLarge(frame.body.length) ? frame.body.length : 0);
+    if (plain.length <= bytesMax) return withHeader(plain, frame, conversion, KafkaCompression.none);
     const records = await (await loadCodec("gzip")).compress(plain.subarray(KafkaBatchAt.records));
     return withHeader(Buffer.concat([plain.subarray(0, KafkaBatchAt.records), records]), frame, conversion, KafkaCompression.gzip);
   }

@@ -75,7 +75,8 @@ export class Feed {
   }
 
   dropBefore(end: Offset): void {
-    this.window.drop(end, followLimits.windowBytes);
+    // A batch may be larger than a window. If it left before the first reader has taken it, that reader would request it for ever.
+    this.window.drop(end, followLimits.windowBytes, this.#front);
     this.#count();
   }
 

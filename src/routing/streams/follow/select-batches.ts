@@ -13,6 +13,8 @@ export interface BatchSelection {
   readonly replicaSetId: ReplicaSetId;
   readonly matcher: RecordMatcher;
   readonly bytesMax: number;
+  /** See `servedBytesMaxOf`. */
+  readonly recordBytesMax: number;
 }
 
 /**
@@ -21,10 +23,10 @@ export interface BatchSelection {
  *
  * @throws QuireError CORRUPT_BATCH, after the records before that batch were returned
  */
-export async function selectBatches(selector: DataPlane["selector"], { read, replicaSetId, matcher, bytesMax }: BatchSelection): Promise<FollowedBatches> {
+export async function selectBatches(selector: DataPlane["selector"], { read, ...selection }: BatchSelection): Promise<FollowedBatches> {
   const { partition, fromOffset, readableOffset } = read;
   const frames = read.batches.map(frameOf);
-  const { fragments, rest, error } = await selector.select({ frames, replicaSetId, matcher, from: fromOffset, bytesMax, atLeastOne: true });
+  const { fragments, rest, error } = await selector.select({ ...selection, frames, from: fromOffset, atLeastOne: true });
   if (error !== undefined && rest?.offset === fromOffset) {
     throw new QuireError(error.reason, `in partition ${partition}, ${error.message}`, { details: { ...error.details, partition }, cause: error });
   }

@@ -5,6 +5,7 @@ import type { RecordMatcher } from "../../../base/filters/compile-filter.js";
 import type { Offset } from "../../../base/ids.js";
 import { onAbort } from "../../../base/on-abort.js";
 import { topicNotFound } from "../../../base/refusals.js";
+import { servedBytesMaxOf } from "../../../base/topics/size-limits.js";
 import type { Position } from "../../../broker/data-plane-port.js";
 import type { PartitionInfo, TopicInfo } from "../../../cluster/view.js";
 import type { CallOutflow, SessionCall } from "../../../security/session-call.js";
@@ -119,7 +120,10 @@ export class TopicReader {
 
   async #select(read: FollowedBatches, matcher: RecordMatcher, bytesMax: number): Promise<FollowedBatches> {
     const reader = this.#readers.get(read.partition) as FeedReader;
-    const selected = await selectBatches(this.#routing.dataPlane.selector, { read, replicaSetId: reader.at.replicaSetId, matcher, bytesMax });
+    const { dataPlane, view } = this.#routing;
+    const { replicaSetId } = reader.at;
+    const recordBytesMax = servedBytesMaxOf(view.partitionOf(replicaSetId)?.topic.settings);
+    const selected = await selectBatches(dataPlane.selector, { read, replicaSetId, matcher, bytesMax, recordBytesMax });
     this.signal.throwIfAborted();
     reader.position = selected.nextOffset;
     return selected;

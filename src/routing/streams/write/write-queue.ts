@@ -4,9 +4,10 @@ import { QuireError, toQuireError } from "../../../base/errors.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import { KIB, limits, writeLimits } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
-import { filledBatchBytesOf } from "../../../base/topics/size-limits.js";
+import { filledBatchBytesOf, isLarge } from "../../../base/topics/size-limits.js";
 import type { ProduceRequest } from "../../../broker/data-plane-port.js";
 import type { Deadlines, Slot } from "../../../broker/partition/deadlines.js";
+import { fullAdmissionFor, type ProduceAdmission } from "../../../broker/write/produce-admission.js";
 import type { BrokerInfo, PartitionLeader, TopicPartition } from "../../../cluster/view.js";
 import type { WrittenRecords } from "../../append.js";
 import { otherBroker } from "../../remote-broker.js";
@@ -20,8 +21,8 @@ import type { WriterOptions } from "./writer.js";
 export interface QueueServices extends WriterOptions {
   readonly producer: WriteProducer;
   readonly deadlines: Deadlines;
-  /** The size of all queues. */
-  readonly memory: { bytes: number };
+  /** The size of all queues. Large parts count separately, because one of them would make every queue full. */
+  readonly memory: { bytes: number; largeBytes: number };
   /** Calls `send` of the queue after this turn of the event loop. */
   schedule(queue: WriteQueue): void;
 }
@@ -118,7 +119,7 @@ export class WriteQueue {
     const part: Part = { batch, jobs, bytes, link, onOverflow, done, slot: undefined, isSent: false, expire };
     part.slot = this.#services.deadlines.add(part, timeoutMs);
     this.#parts.add(part);
-    this.#count(bytes + PART_BYTES);
+    this.#count(part, 1);
     this.wasUsed = true;
     if (this.#attempt === undefined) this.#services.schedule(this);
     return part;
@@ -149,7 +150,10 @@ export class WriteQueue {
     const leader = view.leader(this.#replicaSetId);
     const remote = otherBroker(view, leader?.nodeId);
     if (leader === undefined || (remote === undefined && leader.nodeId !== view.self)) return this.#pauseAfter(this.#lastError);
-    if (remote === undefined && dataPlane.inflightBytes >= dataPlane.inflightBytesMax) return this.#awaitMemory();
+    // A large part is always a batch of its own.
+    const next = this.#batch?.parts[0] ?? this.#parts.values().next().value;
+    const full = remote === undefined ? fullAdmissionFor(dataPlane, next?.batch.body.length ?? 0) : undefined;
+    if (full !== undefined) return this.#awaitMemory(full);
     this.#batch ??= this.#nextBatch();
     if (this.#batch !== undefined) this.#begin(this.#batch, leader, remote);
     else if (!this.isEmpty) this.#pauseAfter(this.#services.producer.failure);
@@ -312,9 +316,9 @@ export class WriteQueue {
   }
 
   /** Waits in line with the Produce streams. They take freed memory at once, so an attempt after a pause would seldom find any. */
-  #awaitMemory(): void {
-    const { dataPlane, relay } = this.#services;
-    const cancel = dataPlane.onDrain(() => {
+  #awaitMemory(full: ProduceAdmission): void {
+    const { relay } = this.#services;
+    const cancel = full.onDrain(() => {
       this.#pause = undefined;
       this.send();
       relay.flush();
@@ -326,14 +330,17 @@ export class WriteQueue {
   #settle(part: Part, outcome: Outcome): void {
     if (!this.#parts.delete(part)) return;
     part.slot?.delete(part);
-    this.#count(-part.bytes - PART_BYTES);
+    this.#count(part, -1);
     if (outcome instanceof QuireError) part.link?.fail();
     part.done(outcome);
   }
 
-  #count(bytes: number): void {
+  #count(part: Part, sign: 1 | -1): void {
+    const { memory } = this.#services;
+    const bytes = sign * (part.bytes + PART_BYTES);
     this.#bytes += bytes;
-    this.#services.memory.bytes += bytes;
+    if (isLarge(part.batch.body.length)) memory.largeBytes += bytes;
+    else memory.bytes += bytes;
   }
 
   #unknown(): QuireError {

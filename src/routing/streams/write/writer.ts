@@ -23,7 +23,7 @@ export interface WriterSettings {
 export interface WriterOptions extends WriterSettings {
   readonly view: ClusterView;
   readonly clock: Clock;
-  readonly dataPlane: Pick<DataPlane, "produce" | "inflightBytes" | "inflightBytesMax" | "onDrain">;
+  readonly dataPlane: Pick<DataPlane, "produce" | "inflightBytes" | "inflightBytesMax" | "onDrain" | "largeAdmission">;
   /** Returns an unused producer id with which no client may write. */
   takeProducerId(): Promise<ProducerInfo>;
 }
@@ -43,16 +43,32 @@ export class Writer {
     this.limits = options.limits;
     this.timeoutMs = options.timeoutMs;
     const producer = new WriteProducer(options.takeProducerId, () => this.#wakeAll());
-    this.#services = { ...options, producer, deadlines: new Deadlines(options.clock), memory: { bytes: 0 }, schedule: (queue) => this.#schedule(queue) };
+    this.#services = {
+      ...options,
+      producer,
+      deadlines: new Deadlines(options.clock),
+      memory: { bytes: 0, largeBytes: 0 },
+      schedule: (queue) => this.#schedule(queue),
+    };
   }
 
   /** The memory of the records that have no outcome yet. */
   get bytes(): number {
-    return this.#services.memory.bytes;
+    const { bytes, largeBytes } = this.#services.memory;
+    return bytes + largeBytes;
   }
 
   get isOverfull(): boolean {
-    return this.bytes > this.#services.bytesMax;
+    const { memory, bytesMax } = this.#services;
+    return memory.bytes > bytesMax || memory.largeBytes > writeLimits.largeBytes;
+  }
+
+  /** @throws QuireError THROTTLED if there is no room for a further large write */
+  checkLargeRoom(): void {
+    const [bytes, limit] = [this.#services.memory.largeBytes, writeLimits.largeBytesMax];
+    if (bytes < limit) return;
+    const message = `large records of ${bytes} bytes wait for their leaders on this broker; the limit is ${limit}; try again in a moment`;
+    throw new QuireError("THROTTLED", message, { details: { bytes, limit }, retryAfterMs: 500 });
   }
 
   /** @throws QuireError SHUTTING_DOWN */

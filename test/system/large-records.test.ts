@@ -1,0 +1,157 @@
+/** Large records on real sockets, in every protocol. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { after, before, type TestContext, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { credentials } from "@grpc/grpc-js";
+import kafkajs from "kafkajs";
+import { createBackup } from "../../src/backup/create-backup.js";
+import { Destination } from "../../src/backup/destination.js";
+import { planRestore } from "../../src/backup/restore-plan.js";
+import { pointOf } from "../../src/backup/restore-point.js";
+import { runRestore } from "../../src/backup/run-restore.js";
+import { limits, MIB } from "../../src/base/limits.js";
+import { bytes, type Quire, type Topic } from "../../src/client/index.js";
+import { MemoryStore } from "../object-store/memory-store.js";
+import { STEADY_LEADERS } from "../support/in-process-cluster.js";
+import { KafkaCluster } from "../support/kafka-cluster.js";
+import { digest, LARGE_BYTES, LARGE_TOPIC, largeValue } from "../support/large-values.js";
+import { releasedVersion } from "../support/released-version.js";
+import { ReusedQuire } from "../support/reused-quire.js";
+import { SecuredCluster } from "../support/secured-cluster.js";
+import { type Message, Stubs, until } from "../support/stubs.js";
+
+const { Kafka, Partitioners, logLevel } = kafkajs;
+const LARGEST = largeValue(1, 16 * MIB);
+const VALUE = LARGEST.subarray(0, LARGE_BYTES);
+let cluster: KafkaCluster;
+
+before(async () => {
+  cluster = await KafkaCluster.start({ flags: STEADY_LEADERS });
+});
+after(() => cluster[Symbol.asyncDispose]());
+
+/** Returns a new topic, and the address of a broker that does not lead it. */
+async function create(name: string): Promise<{ topic: Topic<Uint8Array>; other: string }> {
+  const topic = cluster.quire.topic(name, { serializer: bytes });
+  await topic.create({ ...LARGE_TOPIC, partitions: 1 });
+  return { topic, other: cluster.brokers.broker(((await cluster.leaderOf(name)) % 3) + 1).address };
+}
+
+function stubsAt(context: TestContext, address: string): Stubs {
+  const stubs = new Stubs(address, { "grpc.max_receive_message_length": limits.largeMessageBytes });
+  context.after(() => stubs.close());
+  return stubs;
+}
+
+async function digestsIn(quire: Quire, name: string): Promise<string[]> {
+  const digests: string[] = [];
+  for await (const { value } of quire.topic(name, { serializer: bytes }).read({ from: "earliest", to: "latest" })) digests.push(digest(value));
+  return digests;
+}
+
+test("a generated client appends 16 MiB through a broker that does not lead, and gets it from Fetch, Follow and Take", async (context) => {
+  const { topic, other } = await create("generated");
+  const stubs = stubsAt(context, other);
+  await topic.queue("workers").create();
+
+  await stubs.ask("ProduceService.Append", { topic: topic.name, records: [{ value: LARGEST }] });
+
+  const { batches } = await stubs.ask("FetchService.Fetch", { topic: topic.name });
+  assert.ok(batches[0].records.subarray(-LARGEST.length).equals(LARGEST));
+  const follow = stubs.open("FetchService.Follow", { topic: topic.name, offsets: { 0: 0 } });
+  const followed = (): Message[] => follow.received.flatMap(({ records }) => records);
+  await until(() => followed().length > 0 || follow.ended !== undefined);
+  const { jobs } = await stubs.ask("QueueService.Take", { topic: topic.name, group: "workers", maxWaitMs: 30_000 });
+  assert.deepEqual([digest(followed()[0]?.value), digest(jobs[0]?.value)], [digest(LARGEST), digest(LARGEST)]);
+});
+
+test("Send, Transact and a client with one address write large records", async (context) => {
+  const { topic, other } = await create("relayed");
+  const stubs = stubsAt(context, other);
+  const send = stubs.open("ProduceService.Send");
+  send.send({ topic: topic.name, records: [{ value: VALUE, job: { priority: 1 } }] });
+  assert.equal((await send.next()).error, null);
+  await stubs.ask("TransactionService.Transact", { topics: [{ topic: topic.name, records: [{ value: VALUE }] }] });
+  const tunnelled = await cluster.brokers.connect({ brokers: [other], direct: false });
+  await tunnelled.topic(topic.name, { serializer: bytes }).send(VALUE);
+
+  assert.deepEqual(await digestsIn(tunnelled, topic.name), [VALUE, VALUE, VALUE].map(digest));
+});
+
+test("a Kafka client asks with max.message.bytes, and exchanges 16 MiB with Quire's client", async () => {
+  const kafka = new Kafka({ brokers: cluster.addresses, logLevel: logLevel.NOTHING });
+  const [admin, producer, consumer] = [
+    kafka.admin(),
+    kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner }),
+    kafka.consumer({ groupId: "g", maxWaitTimeInMs: 100 }),
+  ];
+  const received: string[] = [];
+  try {
+    await Promise.all([admin, producer, consumer].map((each) => each.connect()));
+    await admin.createTopics({
+      waitForLeaders: false,
+      topics: [{ topic: "kafka", numPartitions: 1, configEntries: [{ name: "max.message.bytes", value: "50000000" }] }],
+    });
+    await cluster.leaderOf("kafka");
+    await producer.send({ topic: "kafka", messages: [{ value: LARGEST }] });
+    await cluster.quire.topic("kafka", { serializer: bytes }).send(LARGEST);
+    await consumer.subscribe({ topic: "kafka", fromBeginning: true });
+    await consumer.run({ eachMessage: async ({ message }) => void received.push(digest(message.value)) });
+    await until(() => received.length === 2);
+  } finally {
+    await Promise.all([admin, producer, consumer].map((each) => each.disconnect()));
+  }
+  assert.deepEqual([received, await digestsIn(cluster.quire, "kafka")], new Array(2).fill([LARGEST, LARGEST].map(digest)));
+});
+
+test("the command line creates a topic for large records, writes and reads one, and a backup restores both", async () => {
+  await using commands = new ReusedQuire();
+  const run = async (args: string[], input = ""): Promise<string> => {
+    const { code, stdout, stderr } = await commands.run([...args, "--brokers", cluster.brokers.broker(1).address], { input });
+    assert.equal(code, 0, stderr);
+    return stdout;
+  };
+  const line = "x".repeat(LARGE_BYTES);
+  await run(["topic", "create", "lines", "--partitions", "1", "--record-size", "10MiB"]);
+  assert.match(await run(["topic", "describe", "lines"]), /largest record +10 MiB/);
+  await run(["produce", "lines"], line);
+
+  const { signal } = new AbortController();
+  const destination = new Destination(new MemoryStore());
+  const { manifest } = await createBackup(cluster.quire, destination, { topics: ["lines"], full: false, signal });
+  const choice = { topics: [], renames: new Map([["lines", "restored"]]), replicasMax: 1, groups: false, access: false };
+  await runRestore(cluster.quire, destination, await planRestore(cluster.quire, destination, pointOf(manifest), choice), { signal });
+
+  assert.ok((await run(["consume", "restored", "--from", "earliest", "--count", "1"])).includes(line));
+});
+
+const released = releasedVersion("0.2.0");
+test("the reader and the worker of a released client stop at a large record, and name the remedy", {
+  skip: typeof released === "string" && released,
+}, async () => {
+  const { topic, other } = await create("released");
+  await topic.send(VALUE);
+  const { connect } = await import(pathToFileURL((released as { client: string }).client).href);
+  await using quire: Quire = await connect({ brokers: [other] });
+  const refusal = { message: /needs a message of \d+ bytes.* upgrade quiremq/ };
+
+  await assert.rejects(digestsIn(quire, topic.name), refusal);
+  await assert.rejects((await quire.topic(topic.name).work("workers", () => {})).done, refusal);
+});
+
+test("with logins, the first request of a connection may be large, and one without a login is refused", async (context) => {
+  await using secured = await SecuredCluster.start();
+  const admin = await secured.connect({ tls: secured.adminTls });
+  await secured.untilComplete(admin);
+  await admin.topic("files").create({ ...LARGE_TOPIC, partitions: 1, replicas: 1 });
+  const append = (...files: string[]): Promise<Message> => {
+    const [key, cert] = files.map((file) => readFileSync(file));
+    const stubs = new Stubs(secured.addresses[0] as string, {}, credentials.createSsl(readFileSync(secured.caFile), key, cert));
+    context.after(() => stubs.close());
+    return stubs.ask("ProduceService.Append", { topic: "files", records: [{ value: VALUE }] });
+  };
+
+  await assert.rejects(append(), { status: "UNAUTHENTICATED" });
+  assert.equal((await append(secured.adminTls.keyFile, secured.adminTls.certFile)).records[0].offset, 0);
+});
