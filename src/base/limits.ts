@@ -125,6 +125,7 @@ export const queueLimits = {
   errorLength: 500,
   /** 35 days, so that a worker may run once a month. The `abandonAfterMs` of a group whose creator may not change the retention of its topic. */
   abandonAfterMs: 3_024_000_000,
+  /** The groups of AMQP queues do not count. `amqpLimits.storedQueues` bounds them. */
   groups: 10_000,
   groupsPerTopic: 100,
   /** Maximum size of the filters of all groups together. They are part of the cluster metadata. */

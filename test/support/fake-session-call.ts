@@ -23,7 +23,7 @@ export function fakeSessionCall(clock: Clock = new FakeClock()) {
     void access.apply({ kind: "change-rules", add: rules.map((rule) => ({ ...rule, principal: `user:${USER}`, deny })), remove: [] });
   addRules(
     false,
-    (["topic", "group", "producer"] as const).map((resource) => ({ operation: "all", resource, name: "*" })),
+    (["topic", "group", "producer", "vhost", "exchange", "queue"] as const).map((resource) => ({ operation: "all", resource, name: "*" })),
   );
   const audited: AuditEvent[] = [];
   const audit = (event: AuditEvent): void => void audited.push(event);

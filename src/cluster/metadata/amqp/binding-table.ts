@@ -1,6 +1,6 @@
+import { SetsByKey } from "../../../base/algorithms/sets-by-key.js";
 import { bindingKey } from "../../../base/amqp/binding-key.js";
 import type { BindingSpec } from "../../../base/amqp/topology.js";
-import { SetsByKey } from "../../../base/algorithms/sets-by-key.js";
 import type { StoredBinding } from "../../amqp-info.js";
 
 /** The stored bindings of one virtual host, by both of their ends. */

@@ -8,8 +8,9 @@ import type { TopicSettings } from "../../view.js";
 
 export const DEFAULT_VHOST = "/";
 
-/** Topics of dead letters end in `.dead`, and a queue that owned one would get the dead letters of another. Quire's own topics begin with `_`. */
-const RESERVED = /^amqp\.|^_|\.dead$/;
+/** The endings of the topics for dead letters and replies. A queue that owned such a topic would get the records of another. */
+const RESERVED_END = /\.(dead|replies)$/;
+const RESERVED_START = /^(amqp|quire|outbox)\./;
 const SUFFIX_LENGTH = 8;
 
 /** Different texts give different results: `_` is doubled, and another byte becomes `_` and two hexadecimal digits. */
@@ -24,8 +25,8 @@ const escaped = (text: string, others: RegExp): string =>
  * The own name is only for a caller who may use that topic anyway. Anyone else could occupy the name, and receive the records that others send to it.
  */
 export function topicNamesFor({ vhost, name }: AmqpName, { mayNameTopic, topicId }: { readonly mayNameTopic: boolean; readonly topicId: string }): string[] {
-  const own = mayNameTopic && vhost === DEFAULT_VHOST && !RESERVED.test(name) ? [name] : [];
-  const prefixed = `amqp.${escaped(vhost, /[^A-Za-z0-9-]/g)}.${escaped(name, /[^A-Za-z0-9.-]/g)}`.replace(/\.dead$/, "_2Edead");
+  const own = mayNameTopic && vhost === DEFAULT_VHOST && !RESERVED_START.test(name) && !RESERVED_END.test(name) ? [name] : [];
+  const prefixed = `amqp.${escaped(vhost, /[^A-Za-z0-9-]/g)}.${escaped(name, /[^A-Za-z0-9.-]/g)}`.replace(RESERVED_END, "_2E$1");
   const suffixed = `${prefixed.slice(0, limits.topicNameLength - SUFFIX_LENGTH - 2)}_-${topicId.slice(0, SUFFIX_LENGTH)}`;
   return [...own, prefixed, suffixed].filter(isTopicName);
 }
