@@ -4,8 +4,8 @@ import { AMQP_LEVEL } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import { BROKER_WAIT_MS_MAX } from "../../await-brokers.js";
 import { awaitView } from "../../await-view.js";
-import { toRefusal } from "../../peer-outcome.js";
 import { askController } from "../../operations/ask-controller.js";
+import { toRefusal } from "../../peer-outcome.js";
 import type { Routing } from "../../routing.js";
 
 /** Shorter than the time for which a change waits for a broker. The difference allows for clocks that run at different rates. */
@@ -13,6 +13,8 @@ const LEASE_MS = 0.9 * BROKER_WAIT_MS_MAX;
 const RENEWAL_MS_MAX = 1_000;
 const WAIT_MS_MAX = 10_000;
 const PAUSE_MS = 50;
+/** One failure does not show that the controller is out of reach, because this process may have stalled during the renewal. */
+const FAILURES_MAX = 2;
 
 /**
  * Shows that this broker has every change of AMQP's stored objects that was confirmed to a client, without a request for each message.
@@ -26,7 +28,8 @@ export class MetadataLease {
   /** Changes do not wait for a broker that is cut off, so the lease ends when this broker loses its controller. */
   #controller: NodeId | undefined;
   #renewal: Promise<void> | undefined;
-  #hasFailed = false;
+  /** The renewals that have failed in a row. */
+  #failures = 0;
 
   constructor(routing: Routing) {
     this.#routing = routing;
@@ -41,9 +44,15 @@ export class MetadataLease {
   /** See `TopologyView.catchUpIfPossible`. */
   catchUpIfPossible(): Promise<void> | undefined {
     const nowMs = this.#routing.clock.monotonicMs();
-    if (this.#use(nowMs) || this.#hasFailed || this.#routing.view.controller === undefined) return undefined;
-    // A renewal that began before this process stalled is too old.
-    return this.#renew().then(() => (this.#covers(nowMs) || this.#hasFailed ? undefined : this.#renew()));
+    return this.#use(nowMs) || !this.#mayReachController ? undefined : this.#awaitIfPossible(nowMs);
+  }
+
+  get #mayReachController(): boolean {
+    return this.#failures < FAILURES_MAX && this.#routing.view.controller !== undefined;
+  }
+
+  async #awaitIfPossible(atMs: number): Promise<void> {
+    while (!this.#covers(atMs) && this.#mayReachController) await this.#renew();
   }
 
   #use(nowMs: number): boolean {
@@ -82,10 +91,10 @@ export class MetadataLease {
     // A controller of a lower level does not know the request.
     const asked = view.featureLevel < AMQP_LEVEL ? undefined : askController(this.#routing, { kind: "amqp-version" }, context);
     const newest = await asked?.catch(toRefusal);
-    const isCurrent = (): boolean => typeof newest === "number" && view.amqp.version >= newest;
+    const isCurrent = (): boolean => typeof newest === "number" && view.ready && view.amqp.version >= newest;
     if (!isCurrent()) await awaitView(this.#routing, typeof newest === "number" ? RENEWAL_MS_MAX : PAUSE_MS, context.signal, isCurrent);
-    this.#hasFailed = !isCurrent();
-    if (this.#hasFailed) return;
+    this.#failures = isCurrent() ? 0 : this.#failures + 1;
+    if (this.#failures > 0) return;
     this.#untilMs = askedMs + LEASE_MS;
     this.#controller = view.controller;
   }
