@@ -1,5 +1,5 @@
 import { queueRulesOf, queueTypeOf } from "../../base/amqp/queue-rules.js";
-import type { AmqpChange, AmqpView } from "../../cluster/amqp-info.js";
+import type { AmqpView } from "../../cluster/amqp-info.js";
 import type { Routing } from "../routing.js";
 import type { IdSource } from "../transactions/transaction-steps.js";
 import { AmqpTransactions } from "./amqp-transactions.js";
@@ -20,16 +20,14 @@ export function createAmqpRouting(routing: Routing, producerIds: IdSource): Amqp
   return { topology: new LocalTopology(routing, temporary), temporary, transactions: new AmqpTransactions(routing, producerIds) };
 }
 
-const concernsTemporaryQueues = (change: AmqpChange): boolean =>
-  change.kind === "exchange" ? change.isDeleted : change.kind !== "queue" && change.kind !== "binding";
-
 const storedTopologyOf = (view: AmqpView): StoredTopology => ({
   hasVhost: (vhost) => view.hasVhost(vhost),
   hasStoredQueue: (at) => view.queue(at) !== undefined,
   isExchangeDeleted: (id) => view.isExchangeDeleted(id),
   rulesOf: (spec) => queueRulesOf(spec.arguments, view.policyFor(queueTypeOf(spec.arguments), spec)),
-  watch: (changed) =>
+  watch: (watcher) =>
     view.watch((changes) => {
-      if (changes.some(concernsTemporaryQueues)) changed();
+      for (const change of changes) if (change.kind === "exchange" && change.isDeleted) watcher.exchangeDeleted(change.exchange.id);
+      if (changes.some(({ kind }) => kind === "all" || kind === "vhost" || kind === "policies")) watcher.changed();
     }),
 });

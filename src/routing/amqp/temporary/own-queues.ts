@@ -39,6 +39,7 @@ export class OwnQueues {
   readonly #parts: TemporaryParts;
   readonly #queues = new Map<string, OwnQueue>();
   readonly #connections = new Map<string, Connection>();
+  readonly #bindingsByExchange = new Map<number, Map<ExchangeBinding, OwnQueue>>();
   #newestId = 0;
   #bindings = 0;
   #argumentBytes = 0;
@@ -120,15 +121,19 @@ export class OwnQueues {
     this.#connectionOf(own)?.evict(error);
   }
 
-  /** Follows a change of the cluster metadata. */
-  review(): void {
+  exchangeDeleted(exchangeId: number): void {
+    for (const [binding, own] of this.#bindingsByExchange.get(exchangeId) ?? []) void this.#unbind(own, binding);
+  }
+
+  /** Follows any change of the cluster metadata. */
+  changed(): void {
     const { stored } = this.#parts;
     for (const own of this.#queues.values()) {
-      const { queue, bindings } = own;
+      const { queue } = own;
       if (!stored.hasVhost(queue.spec.vhost)) void this.#delete(own);
       else queue.rules = stored.rulesOf(queue.spec);
-      for (const binding of bindings.all()) if (stored.isExchangeDeleted(binding.exchangeId)) void this.#unbind(own, binding);
     }
+    for (const exchangeId of this.#bindingsByExchange.keys()) if (stored.isExchangeDeleted(exchangeId)) this.exchangeDeleted(exchangeId);
   }
 
   /** Sends the whole directory, and from then on each change. */
@@ -153,12 +158,16 @@ export class OwnQueues {
     this.#bindings += 1;
     const note = bindingNote(own, binding, true);
     this.followers.tell(note);
-    own.bindings.add(unpack(note.binding));
+    const siblings = this.#bindingsByExchange.get(binding.exchangeId) ?? new Map<ExchangeBinding, OwnQueue>();
+    this.#bindingsByExchange.set(binding.exchangeId, siblings.set(own.bindings.add(unpack(note.binding)), own));
   }
 
   #unbind(own: OwnQueue, like: ExchangeBinding): Promise<void> | undefined {
     const binding = own.bindings.find(like);
     if (binding === undefined) return undefined;
+    const siblings = this.#bindingsByExchange.get(binding.exchangeId);
+    siblings?.delete(binding);
+    if (siblings?.size === 0) this.#bindingsByExchange.delete(binding.exchangeId);
     this.#bindings -= 1;
     this.#argumentBytes -= tableBytes(binding.arguments);
     // The deletion of a queue implies that of its bindings.

@@ -27,10 +27,11 @@ export class QueueBindings {
   }
 
   /** The binding must be new. */
-  add(declared: ExchangeBinding): void {
+  add(declared: ExchangeBinding): TemporaryBinding {
     const binding = this.#complete(declared);
     this.#bindings.set(identityOf(binding), binding);
     this.#feed.added(binding);
+    return binding;
   }
 
   remove(binding: TemporaryBinding, isInCharge: boolean): Promise<void> | undefined {

@@ -99,6 +99,6 @@ export interface StoredTopology {
   isExchangeDeleted(exchangeId: number): boolean;
   /** Applies the present policies. Never throws for a queue that was declared. */
   rulesOf(spec: AmqpQueueSpec): QueueRules;
-  /** Calls `changed` after a virtual host or an exchange was deleted, or a policy has changed. Further calls do no harm, but each visits all temporary queues. */
-  watch(changed: () => void): () => void;
+  /** Calls `changed` after a change of the virtual hosts or the policies, and after a snapshot. Each such call visits all temporary queues. */
+  watch(watcher: { changed(): void; exchangeDeleted(exchangeId: number): void }): () => void;
 }

@@ -71,7 +71,7 @@ class BrokerTemporaryQueues implements TemporaryQueues {
       grants.noteElection();
       this.#guests.dropLost();
     };
-    this.#unwatch = [stored.watch(() => this.#own.review()), ...(routing.relay === undefined ? [] : [view.watch(followView)])];
+    this.#unwatch = [stored.watch(this.#own), ...(routing.relay === undefined ? [] : [view.watch(followView)])];
   }
 
   find(at: AmqpName): AmqpQueue | undefined {

@@ -8,9 +8,14 @@ import { memoryOf, packMessage } from "../queue/packed-message.js";
 import type { OwnerLink } from "./followers.js";
 import type { GuestNotes, Note } from "./notes.js";
 
+interface Sent {
+  readonly tag: number;
+  readonly bytes: number;
+}
+
 /** The deliveries that a remote consumer accepts. Those that its broker has not passed on yet are bounded in bytes too. */
 class Credit {
-  readonly #sizes = new Fifo<number>();
+  readonly #unpassed = new Fifo<Sent>();
   #bytes = 0;
   #sent = 0;
   #limit = 0;
@@ -19,15 +24,21 @@ class Credit {
     return this.#bytes >= temporaryLimits.consumerBytes ? 0 : Math.max(0, this.#limit - this.#sent);
   }
 
-  use(bytes: number): void {
-    this.#sizes.push(bytes);
-    this.#bytes += bytes;
+  use(sent: Sent): void {
+    this.#unpassed.push(sent);
+    this.#bytes += sent.bytes;
     this.#sent += 1;
   }
 
-  renew({ passed, limit }: Note<GuestNotes, "credit">): void {
+  renew({ passed, limit }: { readonly passed: number; readonly limit: number }): void {
     this.#limit = limit;
-    while (this.#sizes.size > Math.max(0, this.#sent - passed)) this.#bytes -= this.#sizes.shift() as number;
+    while (this.#unpassed.size > Math.max(0, this.#sent - passed)) this.#bytes -= (this.#unpassed.shift() as Sent).bytes;
+  }
+
+  /** Returns the tags of the deliveries that the guest has not passed on. */
+  end(passed: number): number[] {
+    this.renew({ passed, limit: 0 });
+    return Array.from({ length: this.#unpassed.size }, (_, at) => (this.#unpassed.at(at) as Sent).tag);
   }
 }
 
@@ -63,7 +74,7 @@ export class GuestSources {
         deliver: (deliveries) => {
           for (const delivery of deliveries) credit.use(this.#send(id, subscription, delivery));
         },
-        // The guest learns of the deletion from the directory.
+        // The guest learns of the deletion from the directory, and releases its tags.
         cancelled: () => void this.#consumers.delete(id),
         lost() {},
       },
@@ -78,13 +89,13 @@ export class GuestSources {
     consumer?.subscription.offer();
   }
 
-  /** Deliveries that the guest has not seen yet stay held, until it releases them. */
-  async cancel({ source, unsettled }: Note<GuestNotes, "cancel">): Promise<void> {
+  async cancel({ source, passed, unsettled }: Note<GuestNotes, "cancel">): Promise<void> {
     const consumer = this.#consumers.get(source);
     this.#consumers.delete(source);
-    // The requeued messages go neither to this consumer again, nor to a successor after later ones.
-    consumer?.credit.renew({ kind: "credit", source, passed: 0, limit: 0 });
+    // The messages return while the consumer is still active but has no credit, so that its successor gets them in order.
+    const unpassed = consumer?.credit.end(passed) ?? [];
     this.settle(unsettled, "requeue");
+    this.settle(unpassed, "release");
     await consumer?.subscription.cancel();
   }
 
@@ -122,13 +133,12 @@ export class GuestSources {
     this.#ended.abort();
   }
 
-  /** Returns the size of the message. */
-  #send(id: number, source: DeliverySource, delivery: Delivery): number {
+  #send(id: number, source: DeliverySource, delivery: Delivery): Sent {
     const tag = ++this.#lastTag;
     const message = packMessage(delivery.message);
     delivery.sent?.();
     this.#held.set(tag, { source, delivery });
     this.#link.tell({ kind: "deliver", source: id, tag, redelivered: delivery.redelivered }, [message]);
-    return memoryOf(message);
+    return { tag, bytes: memoryOf(message) };
   }
 }

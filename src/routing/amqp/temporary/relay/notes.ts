@@ -61,8 +61,8 @@ export type GuestNotes = {
   consume: Exchange<AtQueue<Packed<{ source: number; description: string; exclusive: boolean; arguments: AmqpQueueSpec["arguments"] }>>>;
   /** Totals since `consume`: the deliveries that the guest has passed on, and those that it accepts. */
   credit: Exchange<{ readonly source: number; readonly passed: number; readonly limit: number }>;
-  /** `unsettled` is requeued in the same step. No delivery follows the answer. */
-  cancel: Exchange<{ readonly source: number; readonly unsettled: readonly number[] }>;
+  /** In the same step, `unsettled` is requeued, and the deliveries after `passed` are released. */
+  cancel: Exchange<{ readonly source: number; readonly passed: number; readonly unsettled: readonly number[] }>;
   /** A delivery precedes the answer, which is the number of remaining messages, or null for an empty queue. */
   get: Exchange<AtQueue<{ readonly source: number }>, number | null>;
   settle: Exchange<{ readonly tags: readonly number[]; readonly disposition: Disposition }>;

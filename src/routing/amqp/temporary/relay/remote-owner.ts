@@ -64,14 +64,16 @@ export class RemoteOwner implements QueueOwner {
   }
 
   /** Returns undefined if the copy has every change that was confirmed until `nowMs`, or the owner is not connected. See `Followers`. */
-  catchUp(nowMs: number): Promise<void> | undefined {
+  catchUp(nowMs: number, redials = 1): Promise<void> | undefined {
     if (nowMs < this.#currentUntilMs - temporaryLimits.currentMs + temporaryLimits.pingMs) return undefined;
     const link = this.connect();
     if (link === undefined) return undefined;
     this.#ping ??= this.refresh().then(() => {
       this.#ping = undefined;
     });
-    return nowMs < this.#currentUntilMs ? undefined : this.#ping.then(() => (this.#dialer.link === link ? this.catchUp(nowMs) : undefined));
+    if (nowMs < this.#currentUntilMs) return undefined;
+    // A link may have been broken for long without a sign, and a new one would work.
+    return this.#ping.then(() => (this.#dialer.link === link ? this.catchUp(nowMs, redials) : redials > 0 ? this.catchUp(nowMs, redials - 1) : undefined));
   }
 
   /** Resolves when the copy has every change so far, or the link has ended. */

@@ -95,7 +95,7 @@ export class RemoteSource implements DeliverySource {
     return next?.delivery;
   }
 
-  /** Returns the rest of the inbox to the queue. */
+  /** Returns the rest of the inbox to the queue. The owner ignores a tag that it has taken back itself. */
   protected stopReceiving(): void {
     this.isReceiving = false;
     const tags: number[] = [];

@@ -57,7 +57,7 @@ export class RemoteSubscription extends RemoteSource implements Subscription {
   async #leave(unsettled: readonly number[]): Promise<void> {
     const { link, id } = this.options;
     this.#paced.close();
-    await link.ask({ kind: "cancel", source: id, unsettled }).catch(ignoreNoAnswer);
+    await link.ask({ kind: "cancel", source: id, passed: this.#passed, unsettled }).catch(ignoreNoAnswer);
     this.stopReceiving();
   }
 
