@@ -93,6 +93,13 @@ export const amqpLimits = {
   streamPortionBytes: MIB / 4,
   /** The time in which the leaders must look up the offsets of a stream. */
   streamLookupMs: 30_000,
+  /** A client divides an import into requests of this many entries or bytes. The entries that they refer to come on top. */
+  importEntriesAtOnce: 200,
+  importBytesAtOnce: MIB,
+  /** The entries in one request of an import over gRPC. */
+  importEntries: 1_000,
+  /** The changes that one import has under way. */
+  importChangesAtOnce: 32,
 } as const;
 
 /** The limits of temporary queues, for each broker. */

@@ -1,0 +1,60 @@
+/** Writes objects in the JSON of RabbitMQ's definitions. Its management API has the same fields. */
+import { type AmqpKind, type AmqpQueuePlace, type AmqpSpecs, isBuiltIn } from "./descriptions.js";
+import { jsonOfTable } from "./table-json.js";
+import type { AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec } from "./topology.js";
+
+export const exchangeJson = ({ vhost, name, type, durable, autoDelete, internal, arguments: table }: ExchangeSpec) => ({
+  ...{ name, vhost, type, durable, auto_delete: autoDelete, internal },
+  arguments: jsonOfTable(table),
+});
+
+export const queueJson = ({ vhost, name, durable, autoDelete, arguments: table }: AmqpQueueSpec) => ({
+  ...{ name, vhost, durable, auto_delete: autoDelete },
+  arguments: jsonOfTable(table),
+});
+
+export const bindingJson = ({ vhost, source, destination, destinationType, routingKey, arguments: table }: BindingSpec) => ({
+  ...{ source, vhost, destination, destination_type: destinationType, routing_key: routingKey },
+  arguments: jsonOfTable(table),
+});
+
+export const policyJson = ({ vhost, name, pattern, applyTo, priority, definition }: PolicySpec) => ({
+  ...{ vhost, name, pattern, "apply-to": applyTo },
+  ...{ definition, priority },
+});
+
+export type ObjectLists<Queue = AmqpQueueSpec> = { readonly [Kind in Exclude<AmqpKind, "queue">]: readonly AmqpSpecs[Kind][] } & {
+  readonly queue: readonly Queue[];
+};
+
+/** Leaves out the built-in exchanges, and the temporary queues with their bindings. */
+export function lastingObjects<Queue extends AmqpQueueSpec & Pick<AmqpQueuePlace, "kind">>(lists: ObjectLists<Queue>): ObjectLists<Queue> {
+  const queue = lists.queue.filter(({ kind }) => kind !== "temporary");
+  return { ...lists, queue, exchange: lists.exchange.filter((each) => !isBuiltIn(each)), binding: bindingsTo(queue, lists.binding) };
+}
+
+/** Returns the bindings whose destination is an exchange or one of the queues. */
+export function bindingsTo<Binding extends Omit<BindingSpec, "arguments">>(
+  queues: readonly Pick<AmqpQueueSpec, "vhost" | "name">[],
+  bindings: readonly Binding[],
+): Binding[] {
+  const names = new Set(queues.map(({ vhost, name }) => JSON.stringify([vhost, name])));
+  return bindings.filter(({ vhost, destination, destinationType }) => destinationType === "exchange" || names.has(JSON.stringify([vhost, destination])));
+}
+
+/** The objects in the definitions of one virtual host do not name it, so that they can be imported into another one. */
+export function definitionsJson(lists: ObjectLists, vhost: string | undefined): Record<string, unknown> {
+  const placed = (entries: readonly { readonly vhost: string }[]): readonly object[] =>
+    vhost === undefined ? entries : entries.map(({ vhost: _, ...entry }) => entry);
+  return {
+    product_name: "Quire",
+    ...(vhost === undefined
+      ? { rabbitmq_definition_format: "cluster", vhosts: lists.vhost.map(({ name }) => ({ name })), users: [], permissions: [] }
+      : { rabbitmq_definition_format: "single_virtual_host", original_vhost_name: vhost }),
+    parameters: [],
+    policies: placed(lists.policy.map(policyJson)),
+    queues: placed(lists.queue.map(queueJson)),
+    exchanges: placed(lists.exchange.map(exchangeJson)),
+    bindings: placed(lists.binding.map(bindingJson)),
+  };
+}

@@ -1,0 +1,78 @@
+/** Translates the regular expression of a RabbitMQ permission into the names of access rules. The result never matches more than the expression. */
+
+export interface PatternNames {
+  /** A final `*` makes a name a prefix. */
+  readonly names: readonly string[];
+  /** False if the expression also matches other names. */
+  readonly isExact: boolean;
+}
+
+/** A sequence of characters and these marks is one way in which an expression matches. */
+const START = Symbol("^");
+const END = Symbol("$");
+const REST = Symbol(".*");
+/** An unescaped dot. It is read as a dot, which is one of the characters that it matches. */
+const DOT = Symbol(".");
+/** Any other construct. A sequence that has one is left out. */
+const UNKNOWN = Symbol("?");
+type Sequence = readonly (string | symbol)[];
+
+/** Groups in a row multiply their alternatives. */
+const SEQUENCES_MAX = 100;
+const PATTERN_LENGTH_MAX = 4_000;
+/** Flags, look-arounds, verbs and quotations change the meaning of the text around them, also of other alternatives. */
+const CHANGES_MEANING = /\(\?(?!:)|\(\*|\\[Qc]|\[[:.=]/;
+const TOKEN = /\\.|\[\^?\]?(?:\\.|[^\]\\])*\]|\(\?:|\.\*(?![?+*{])|./gsu;
+const MARKS: Readonly<Record<string, symbol>> = { "^": START, $: END, ".*": REST, ".": DOT };
+const NOTHING: PatternNames = { names: [], isExact: false };
+
+export function patternNames(pattern: string): PatternNames {
+  // RabbitMQ reads an empty expression as `^$`.
+  if (pattern === "") return { names: [], isExact: true };
+  if (pattern.length > PATTERN_LENGTH_MAX || CHANGES_MEANING.test(pattern)) return NOTHING;
+  const tokens = (pattern.match(TOKEN) ?? []).reverse();
+  const sequences = alternatives(tokens);
+  if (sequences === undefined || tokens.length > 0) return NOTHING;
+  const parts = sequences.map(namesOf);
+  const names = [...new Set(parts.flatMap((part) => part.names))];
+  return names.includes("*") ? { names: ["*"], isExact: true } : { names, isExact: parts.every(({ isExact }) => isExact) };
+}
+
+/** Takes the tokens up to the end of the present group. Returns undefined for a group that does not end, and for too many sequences. */
+function alternatives(reversed: string[]): Sequence[] | undefined {
+  const all: Sequence[] = [];
+  let begun: Sequence[] = [[]];
+  while (reversed.length > 0 && reversed.at(-1) !== ")") {
+    const token = reversed.pop() as string;
+    if (token === "|") {
+      all.push(...begun);
+      begun = [[]];
+      continue;
+    }
+    const isGroup = token === "(" || token === "(?:";
+    const next = isGroup ? alternatives(reversed) : [[markOf(token)]];
+    if (next === undefined || (isGroup && reversed.pop() !== ")") || all.length + begun.length * next.length > SEQUENCES_MAX) return undefined;
+    begun = begun.flatMap((before) => next.map((after) => [...before, ...after]));
+  }
+  return [...all, ...begun];
+}
+
+function markOf(token: string): string | symbol {
+  if (Object.hasOwn(MARKS, token)) return MARKS[token] as symbol;
+  // A rule cannot name a `*`, and an escaped letter or digit is a class or an assertion.
+  if (token.startsWith("\\")) return /^\\[^\w*]$|^\\_$/.test(token) ? token.slice(1) : UNKNOWN;
+  return /^[[*+?{}]/.test(token) ? UNKNOWN : token;
+}
+
+function namesOf(sequence: Sequence): PatternNames {
+  const hasStart = sequence[0] === START;
+  const hasEnd = sequence.at(-1) === END;
+  const inner = sequence.slice(Number(hasStart), hasEnd ? -1 : undefined);
+  const from = inner.findIndex((part) => part !== REST);
+  if (from < 0) return { names: hasStart && hasEnd && inner.length === 0 ? [] : ["*"], isExact: true };
+  const to = inner.findLastIndex((part) => part !== REST) + 1;
+  const stem = inner.slice(from, to).map((part) => (part === DOT ? "." : part));
+  if (stem.some((part) => typeof part === "symbol")) return NOTHING;
+  // Without `^`, the text may also be in the middle of a name, which no rule can say.
+  return { names: [stem.join("") + (hasEnd && to === inner.length ? "" : "*")], isExact: hasStart && from === 0 && !inner.includes(DOT) };
+}
