@@ -21,12 +21,14 @@ export interface PasswordVerifiers {
   readonly sha512: string;
 }
 
-/** Has at least one verifier. One is missing only after a change through `SetUser.verifiers`. */
+/** Has at least one verifier. One is missing only after a change through `SetUser.verifiers`, and both only if it is `imported`. */
 export interface StoredPassword extends Partial<PasswordVerifiers> {
   /** A later password has a higher id. */
   readonly id: number;
   /** Present if the verifiers were set one by one, so that each may belong to another password. */
   readonly isSeparate?: true;
+  /** The verifier of a password from RabbitMQ, until its first use. SCRAM cannot check it. From feature level 9 on. */
+  readonly imported?: string;
 }
 
 export interface StoredToken {
@@ -72,6 +74,10 @@ export interface SetUser {
    * verifier that is not named stays, unless a new one replaces a password that was set as a whole.
    */
   readonly verifiers?: { readonly [Hash in keyof PasswordVerifiers]?: string | null };
+  /** In place of `password`, from feature level 9 on: see `StoredPassword.imported`. */
+  readonly imported?: string;
+  /** From feature level 9 on: `password` has the verifiers of the imported password with this id. It revokes nothing, and is ignored if that one is gone. */
+  readonly replacesImported?: number;
   /** How long the present password stays valid beside the new one. Absent or 0: it is revoked. */
   readonly keepOldPasswordMs?: number;
   /** Absent: no change. */

@@ -1,12 +1,17 @@
+import { countdown, ownCall } from "../base/call-context.js";
 import type { ClientGuards } from "../listener/client-guards.js";
 import { ConnectionRegistry } from "../listener/connections/connection-registry.js";
+import { changeAccess } from "../routing/access.js";
 import type { Routing } from "../routing/routing.js";
 import { Authorizer } from "../security/authorizer.js";
 import { Logins } from "../security/logins/logins.js";
 import { Quotas } from "../security/quotas/quotas.js";
 import type { BrokerContext } from "./broker-context.js";
 
-export function createClientGuards({ config, logger, metrics, audit }: BrokerContext, { view, accessCatchUp, clock, time, random }: Routing): ClientGuards {
+const SET_USER_MS = 10_000;
+
+export function createClientGuards({ config, logger, metrics, audit }: BrokerContext, routing: Routing): ClientGuards {
+  const { view, accessCatchUp, clock, time, random } = routing;
   // Calls that wait for a quota leave half of the limit on calls to other clients.
   const waitingCallsMax = config.streams.perBrokerMax / 2;
   const quotas = new Quotas({ access: view.access, clock, logger: logger.child({ part: "quotas" }), metrics, waitingCallsMax });
@@ -18,6 +23,7 @@ export function createClientGuards({ config, logger, metrics, audit }: BrokerCon
   const logins = new Logins({
     view,
     catchUp,
+    setUser: (command) => changeAccess(routing, command, ownCall(countdown(clock, SET_USER_MS))),
     administrators: config.auth.administrators,
     jwt: config.jwt,
     clock,

@@ -34,13 +34,18 @@ export function userAfter(command: SetUser, known: StoredUser | undefined, occas
   };
 }
 
-function passwordsAfter({ password: given, verifiers, keepOldPasswordMs = 0 }: SetUser, known: Passwords | undefined, { nextId, nowMs }: Occasion): Passwords {
+function passwordsAfter(command: SetUser, known: Passwords | undefined, { nextId, nowMs }: Occasion): Passwords {
+  const { password: given, verifiers, imported, replacesImported, keepOldPasswordMs = 0 } = command;
   const before = known ?? { password: undefined, formerPassword: undefined, passwordIdMin: nextId };
   if (verifiers !== undefined) return withVerifiers(before, verifiers, nextId);
+  if (imported !== undefined) return { password: { id: nextId, imported }, formerPassword: undefined, passwordIdMin: nextId };
   if (given === undefined) return before;
   const present = before.password;
+  if (replacesImported !== undefined) {
+    return present?.id === replacesImported && present.imported !== undefined ? { ...before, password: { id: present.id, ...given } } : before;
+  }
   // The present password keeps its id when it is set again. Its streams then continue, and a repeated rotation does not displace the former password.
-  const isSame = given?.sha256 === present?.sha256 && present?.isSeparate !== true;
+  const isSame = given?.sha256 === present?.sha256 && present?.isSeparate !== true && present?.imported === undefined;
   const password = isSame ? present : given === null ? undefined : { id: nextId, sha256: given.sha256, sha512: given.sha512 };
   if (keepOldPasswordMs === 0) return { password, formerPassword: undefined, passwordIdMin: password?.id ?? nextId };
   if (isSame || present === undefined) return { ...before, password };

@@ -2,22 +2,26 @@ import { unreachable } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock, ClusterTime, Logger, Metrics } from "../../base/ports.js";
 import { metadataNotRead } from "../../base/refusals.js";
+import type { SetUser } from "../../cluster/access-info.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Audit } from "../audit.js";
 import { JwtLogins, type JwtSettings } from "./jwt-logins.js";
-import { type Credentials, credentialsRefused, type Login, type LoginConnection } from "./login.js";
+import { type Credentials, credentialsRefused, type Login, type LoginConnection, type PasswordCredentials } from "./login.js";
 import { LoginReports } from "./login-reports.js";
 import { LoginThrottle } from "./login-throttle.js";
 import { LoginWatch } from "./login-watch.js";
 import { PasswordLogins } from "./password-logins.js";
+import { verifiersFor } from "./password-verifiers.js";
 import type { ScramParameters } from "./scram.js";
 import { sourceOf } from "./source-of.js";
-import { certificateLogin, type Identities, tokenLogin } from "./stored-logins.js";
+import { certificateLogin, type Identities, passwordKey, tokenLogin } from "./stored-logins.js";
 
 export interface LoginsOptions {
   readonly view: Pick<ClusterView, "self" | "ready" | "access">;
   /** Brings `view.access` up to date. Resolves with false if the controller does not confirm that it is. */
   readonly catchUp: () => Promise<boolean>;
+  /** Sends a command of the broker itself to the controller. Without it, imported passwords are never replaced. */
+  readonly setUser?: (command: SetUser) => Promise<unknown>;
   readonly administrators: readonly string[];
   /** With an empty issuer, no JWT is accepted. */
   readonly jwt: JwtSettings;
@@ -41,6 +45,8 @@ export class Logins {
   readonly #passwords: PasswordLogins;
   readonly #jwts: JwtLogins | undefined;
   readonly #watch: LoginWatch;
+  /** The ids of the imported passwords that are being replaced. */
+  readonly #replacing = new Set<number>();
 
   constructor(options: LoginsOptions) {
     const { view, administrators, jwt, clock, time, audit, metrics, logger } = options;
@@ -115,6 +121,7 @@ export class Logins {
     try {
       const login = await this.#throttle.hold(source, () => this.#check(credentials, connection, signal));
       this.reports.accepted(login, connection);
+      if (credentials.kind === "password" && !("proves" in credentials)) this.#replaceImported(credentials, login, connection);
       return login;
     } catch (thrown) {
       if (!(thrown instanceof QuireError) || thrown.reason === "CANCELLED") throw thrown;
@@ -122,6 +129,18 @@ export class Logins {
       else this.reports.refused(thrown, credentials, connection);
       throw thrown;
     }
+  }
+
+  /** The login does not wait for this, because it must work without a controller. After a failure, a later login tries again. */
+  #replaceImported({ user, password }: PasswordCredentials, { key }: Login, { address }: LoginConnection): void {
+    const { view, setUser, logger } = this.#options;
+    const { id, imported } = view.access.user(user)?.password ?? { id: 0 };
+    if (setUser === undefined || imported === undefined || key !== passwordKey(id) || this.#replacing.has(id)) return;
+    this.#replacing.add(id);
+    verifiersFor({ password, present: undefined, isRotation: false, address })
+      .then((verifiers) => setUser({ kind: "set-user", user, must: "exist", password: verifiers, replacesImported: id }))
+      .catch((error: unknown) => logger.warn({ error, user }, "could not replace an imported password"))
+      .finally(() => this.#replacing.delete(id));
   }
 
   async #check(credentials: Credentials, connection: LoginConnection, signal: AbortSignal): Promise<Login> {

@@ -5,6 +5,7 @@ import type { Clock } from "../../base/ports.js";
 import { secretBytes } from "../../base/system-ports.js";
 import { FailureCounts } from "./failure-counts.js";
 import { FairQueue } from "./fair-queue.js";
+import { deriveImported } from "./imported-password.js";
 import { keyDerivations } from "./key-derivations.js";
 import type { Login, LoginConnection, PasswordCredentials, ScramCredentials } from "./login.js";
 import type { LoginThrottle } from "./login-throttle.js";
@@ -136,10 +137,16 @@ export class PasswordLogins {
 
   /** Returns the verifier of a correct password. The two passwords of a rotation usually have the same salt, and then need one derivation. */
   async #derive(credentials: PasswordCredentials): Promise<string | undefined> {
-    const stored = validPasswords(this.#identities, credentials.user)
+    const valid = validPasswords(this.#identities, credentials.user);
+    const imported = valid.flatMap((password) => password.imported ?? []);
+    for (const each of imported) {
+      const verifier = await deriveImported(credentials.password, each);
+      if (this.#loginOf(credentials, verifier) !== undefined) return verifier;
+    }
+    const stored = valid
       .flatMap(({ sha256, sha512, isSeparate }) => (isSeparate ? [sha256, sha512] : [sha256]))
       .flatMap((verifier) => (verifier === undefined ? [] : parametersOf(verifier)));
-    const bySalt = new Map((stored.length === 0 ? [this.#decoy] : stored).map((parameters) => [JSON.stringify(parameters), parameters]));
+    const bySalt = new Map((stored.length + imported.length === 0 ? [this.#decoy] : stored).map((parameters) => [JSON.stringify(parameters), parameters]));
     for (const parameters of bySalt.values()) {
       const verifier = await deriveVerifier(credentials.password, parameters);
       if (this.#loginOf(credentials, verifier) !== undefined) return verifier;
@@ -153,7 +160,9 @@ export class PasswordLogins {
 
   #loginOf({ user }: PasswordCredentials, verifier: string | undefined): Login | undefined {
     if (verifier === undefined) return undefined;
-    return passwordLogin(this.#identities, user, ({ sha256 = "", sha512 = "" }) => isSameSecret(sha256, verifier) || isSameSecret(sha512, verifier));
+    return passwordLogin(this.#identities, user, ({ sha256 = "", sha512 = "", imported }) =>
+      imported === undefined ? isSameSecret(sha256, verifier) || isSameSecret(sha512, verifier) : isSameSecret(imported, verifier),
+    );
   }
 
   /** The digest has a secret key, so the time of a lookup says nothing about a password. */

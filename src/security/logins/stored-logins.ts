@@ -21,6 +21,9 @@ export function validPasswords({ access, nowMs }: Identities, name: string): Sto
   return formerPassword !== undefined && nowMs() < formerPassword.untilMs ? [...valid, formerPassword] : valid;
 }
 
+/** Returns the `Login.key` for a password. */
+export const passwordKey = (passwordId: number): string => `password ${passwordId}`;
+
 /** @param isPresented whether a stored password is the one that the client has presented */
 export function passwordLogin(identities: Identities, user: string, isPresented: (password: StoredPassword) => boolean): Login | undefined {
   const { access } = identities;
@@ -31,7 +34,7 @@ export function passwordLogin(identities: Identities, user: string, isPresented:
   return {
     user,
     credential: "password",
-    key: `password ${passwordId}`,
+    key: passwordKey(passwordId),
     refusal: () => (isRevoked() ? credentialsRefused(`the password of user ${user} was changed, or the user was deleted; log in again`) : undefined),
   };
 }

@@ -31,7 +31,7 @@ export function patternNames(pattern: string): PatternNames {
   if (pattern === "") return { names: [], isExact: true };
   if (pattern.length > PATTERN_LENGTH_MAX || CHANGES_MEANING.test(pattern)) return NOTHING;
   const tokens = (pattern.match(TOKEN) ?? []).reverse();
-  const sequences = alternatives(tokens);
+  const sequences = tokens.includes("[") ? undefined : alternatives(tokens);
   if (sequences === undefined || tokens.length > 0) return NOTHING;
   const parts = sequences.map(namesOf);
   const names = [...new Set(parts.flatMap((part) => part.names))];
