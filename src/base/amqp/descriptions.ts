@@ -1,6 +1,6 @@
 /** The objects of AMQP as operators see them. */
 import { jsonOfTable } from "./table-json.js";
-import type { AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec } from "./topology.js";
+import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec } from "./topology.js";
 
 /** In the order in which they can be created. Policies come before queues, so that no queue runs without its limits. */
 export const AMQP_KINDS = ["vhost", "policy", "exchange", "queue", "binding"] as const;
@@ -58,4 +58,9 @@ export const sortedJson = (value: unknown): string =>
 export function bindingName({ source, destination, destinationType, routingKey, arguments: table }: BindingSpec): string {
   const name = `${JSON.stringify(source)} to ${destinationType} ${JSON.stringify(destination)} with key ${JSON.stringify(routingKey)}`;
   return table.length === 0 ? name : `${name} and ${sortedJson(jsonOfTable(table))}`;
+}
+
+export function compareNames(a: AmqpName, b: AmqpName): number {
+  if (a.vhost !== b.vhost) return a.vhost < b.vhost ? -1 : 1;
+  return a.name === b.name ? 0 : a.name < b.name ? -1 : 1;
 }

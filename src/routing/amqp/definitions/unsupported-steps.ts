@@ -1,0 +1,28 @@
+/** The parts of definitions for which Quire has no equivalent. */
+import { type Importing, type Step, skipped } from "./import-step.js";
+
+const FEDERATION = "Quire has no federation; quire mirror copies topics between clusters";
+
+const COMPONENTS: ReadonlyMap<string, readonly [kind: string, reason: string]> = new Map([
+  ["shovel", ["shovel", "Quire has no shovels; a shovel that runs on RabbitMQ can use Quire as its source or destination"]],
+  ["federation-upstream", ["federation upstream", FEDERATION]],
+  ["federation-upstream-set", ["federation upstream set", FEDERATION]],
+  ["operator_policy", ["operator policy", "Quire has no operator policies, so its limits do not apply; add them to the ordinary policies"]],
+  ["vhost-limits", ["vhost limits", "Quire has no limits for a virtual host; quire quota set limits users"]],
+]);
+
+/** Every export has these, and they configure nothing. */
+const BOOKKEEPING = ["internal_cluster_id", "cluster_name", "cluster_tags", "imported_definition_hash"];
+
+const TOPIC_PERMISSION = "rules cannot name routing keys; the user gets no access to this exchange, unless you allow all keys with quire rule allow";
+
+export const unsupportedSteps = ({ file }: Importing): Step[] => [
+  ...file.topic_permissions.map(({ vhost, user, exchange }) => step("topic permission", vhost, `${user} on ${exchange}`, TOPIC_PERMISSION)),
+  ...file.parameters.map(({ vhost, name, component }) => {
+    const [kind, reason] = COMPONENTS.get(component) ?? [`parameter ${component}`, "Quire has no plugins"];
+    return step(kind, vhost, name, reason);
+  }),
+  ...file.global_parameters.flatMap(({ name }) => (BOOKKEEPING.includes(name) ? [] : step("global parameter", "", name, "Quire has no global parameters"))),
+];
+
+const step = (kind: string, vhost: string, name: string, reason: string): Step => ({ kind, vhost, name, decide: () => skipped(reason) });

@@ -1,0 +1,101 @@
+/** The messages of amqp.proto, and their conversions for both sides. */
+import { amqpLimits } from "../../base/amqp/amqp-limits.js";
+import type { AmqpKind, AmqpObject, AmqpQueueDescription, AmqpSpecs } from "../../base/amqp/descriptions.js";
+import type { FieldTable } from "../../base/amqp/field-table.js";
+import { encodeTable, readTable } from "../../base/amqp/table-codec.js";
+import { jsonOfTable, tableOfJson } from "../../base/amqp/table-json.js";
+import type { BindingSpec, ExchangeType, PolicySpec } from "../../base/amqp/topology.js";
+import { QuireError } from "../../base/errors.js";
+import { shown } from "../../base/shown.js";
+import type { GeneratedMessage } from "./generated-message.js";
+import type { Init } from "./messages.js";
+
+export type AmqpObjectMessage = GeneratedMessage<"AmqpObject">;
+export type ListAmqpObjectsRequest = GeneratedMessage<"ListAmqpObjectsRequest">;
+export type ListAmqpObjectsResponse = GeneratedMessage<"ListAmqpObjectsResponse">;
+export type DeclareAmqpObjectRequest = GeneratedMessage<"DeclareAmqpObjectRequest">;
+export type DeleteAmqpObjectRequest = GeneratedMessage<"DeleteAmqpObjectRequest">;
+export type DeleteAmqpObjectResponse = GeneratedMessage<"DeleteAmqpObjectResponse">;
+export type PurgeAmqpQueueRequest = GeneratedMessage<"PurgeAmqpQueueRequest">;
+export type PurgeAmqpQueueResponse = GeneratedMessage<"PurgeAmqpQueueResponse">;
+export type ImportDefinitionsRequest = GeneratedMessage<"ImportDefinitionsRequest">;
+export type ImportDefinitionsResponse = GeneratedMessage<"ImportDefinitionsResponse">;
+
+interface Messages {
+  readonly vhost: GeneratedMessage<"AmqpVhost">;
+  readonly policy: GeneratedMessage<"AmqpPolicy">;
+  readonly exchange: GeneratedMessage<"AmqpExchange">;
+  readonly queue: GeneratedMessage<"AmqpQueue">;
+  readonly binding: GeneratedMessage<"AmqpBinding">;
+}
+
+/** An object as a list returns it. */
+export interface ListedObjects extends AmqpSpecs {
+  readonly vhost: Messages["vhost"];
+  readonly exchange: AmqpSpecs["exchange"] & Pick<Messages["exchange"], "bindings">;
+  readonly queue: AmqpQueueDescription;
+}
+
+/** The encoder leaves out the fields that a message lacks, and the numbers that are undefined. */
+export function objectMessage({ kind, spec }: AmqpObject): Init<AmqpObjectMessage> {
+  const fields = {
+    ...spec,
+    ...("arguments" in spec && { arguments: { json: JSON.stringify(jsonOfTable(spec.arguments)), table: encodeTable(spec.arguments) } }),
+    ...("definition" in spec && { definitionJson: JSON.stringify(spec.definition) }),
+  };
+  return { [kind]: fields } as Init<AmqpObjectMessage>;
+}
+
+export function queueMessage(queue: AmqpQueueDescription, hasStatus: boolean): Init<AmqpObjectMessage> {
+  const { topic, group, ownsTopic } = queue;
+  const spec = { ...queue, ...(topic !== undefined && { storage: { topic, group, ownsTopic } }), ...(hasStatus && { status: queue }) };
+  return objectMessage({ kind: "queue", spec });
+}
+
+const READERS: { readonly [Kind in AmqpKind]: (message: Messages[Kind]) => ListedObjects[Kind] } = {
+  vhost: ({ name, policies, exchanges, queues, bindings }) => ({ name, policies, exchanges, queues, bindings }),
+  policy: ({ vhost, name, pattern, applyTo, priority, definitionJson }) => ({
+    ...{ vhost, name, pattern, applyTo: (applyTo || "all") as PolicySpec["applyTo"], priority },
+    definition: parseObject(definitionJson, "definition_json"),
+  }),
+  exchange: ({ vhost, name, type, durable, autoDelete, internal, arguments: given, bindings }) => ({
+    ...{ vhost, name, type: type as ExchangeType, durable, autoDelete, internal, bindings },
+    arguments: tableFrom(given),
+  }),
+  queue: ({ vhost, name, durable, exclusive, autoDelete, arguments: given, kind, type, storage, policy, status }) => ({
+    ...{ vhost, name, durable, exclusive, autoDelete, arguments: tableFrom(given), policy: policy || undefined },
+    ...({ kind, type } as Pick<AmqpQueueDescription, "kind" | "type">),
+    ...{ topic: storage?.topic, group: storage?.group || undefined, ownsTopic: storage?.ownsTopic ?? false },
+    ...{ nodeId: status?.nodeId, ready: status?.ready, unacknowledged: status?.unacknowledged, delayed: status?.delayed, consumers: status?.consumers },
+    publishedPerSecond: status?.publishedPerSecond,
+    deliveredPerSecond: status?.deliveredPerSecond,
+    acknowledgedPerSecond: status?.acknowledgedPerSecond,
+  }),
+  binding: ({ vhost, source, destination, destinationType, routingKey, arguments: given }) => ({
+    ...{ vhost, source, destination, destinationType: (destinationType || "queue") as BindingSpec["destinationType"], routingKey },
+    arguments: tableFrom(given),
+  }),
+};
+
+/** Checks only the arguments. The message must have this kind. @throws QuireError INVALID_FIELD */
+export const objectFrom = <Kind extends AmqpKind>(kind: Kind, message: AmqpObjectMessage): ListedObjects[Kind] =>
+  READERS[kind]((message as unknown as Messages)[kind]);
+
+function tableFrom(given: GeneratedMessage<"AmqpArguments"> | null): FieldTable {
+  if (given === null) return [];
+  if (given.table.length === 0) return tableOfJson(parseObject(given.json, "arguments.json"));
+  if (given.table.length <= amqpLimits.argumentsBytes) return readTable(given.table);
+  throw new QuireError("INVALID_FIELD", `arguments.table has ${given.table.length} bytes; the limit is ${amqpLimits.argumentsBytes}`);
+}
+
+function parseObject(json: string, field: string): Record<string, unknown> {
+  const refusal = (cause?: unknown) => new QuireError("INVALID_FIELD", `${field} is ${shown(json)}; use a JSON object`, { details: { field }, cause });
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(json || "{}");
+  } catch (cause) {
+    throw refusal(cause);
+  }
+  if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) throw refusal();
+  return parsed as Record<string, unknown>;
+}
