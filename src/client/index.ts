@@ -2,6 +2,9 @@
 export type { AccessRule, CredentialKind, Operation, Quota, Resource } from "../base/access/access.js";
 export type { BrokerStateName } from "../base/cluster/broker-state.js";
 export type { ReplicaCondition } from "../base/cluster/replica-condition.js";
+export type { AmqpKind } from "../base/amqp/descriptions.js";
+export type { ImportEntry, ImportOutcome } from "../base/amqp/import-entry.js";
+export type { AmqpName } from "../base/amqp/topology.js";
 export type {
   ConnectionDescription,
   ConnectionOrder,
@@ -12,6 +15,8 @@ export type {
 export { QuireError, type Reason } from "../base/errors.js";
 export type { Filter } from "../base/filters/filter.js";
 export type { AcksName, CompressionName } from "../base/records/record-batch.js";
+export type { AmqpAdmin, AmqpPageOptions, ImportDefinitionsOptions, ListAmqpOptions } from "./admin/amqp.js";
+export type { AmqpDeclarations, AmqpNames, AmqpObjects, AmqpQueueStorage } from "./admin/amqp-description.js";
 export type { ClientConnections, ConnectionPage, ListConnectionsOptions } from "./admin/client-connections.js";
 export type { ClusterDescription, IncompleteReplica, ReplicaDescription } from "./admin/cluster-description.js";
 export type {

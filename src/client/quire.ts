@@ -1,6 +1,7 @@
 import { checkTopicName } from "../base/names.js";
 import { aborted, pause } from "../base/waiting.js";
 import { Admin } from "./admin/admin.js";
+import { AmqpAdmin } from "./admin/amqp.js";
 import { ClientConnections } from "./admin/client-connections.js";
 import type { ClusterDescription } from "./admin/cluster-description.js";
 import { Groups } from "./admin/groups.js";
@@ -271,6 +272,11 @@ export class Quire implements AsyncDisposable {
   /** Returns the object that lists and closes the connections of all clients of the cluster. */
   connections(): ClientConnections {
     return new ClientConnections(this.#metadata);
+  }
+
+  /** Returns the object that administers the virtual hosts, policies, exchanges, queues and bindings of AMQP. */
+  amqp(): AmqpAdmin {
+    return new AmqpAdmin(this.#metadata.calls, this.#options);
   }
 
   /** Returns the object that lists and aborts open transactions. */

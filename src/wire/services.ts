@@ -8,6 +8,7 @@ import { decodeSendRequest, encodeSendResponse } from "./codecs/send-codec.js";
 import { subscribeRequestCodec, subscribeResponseCodec } from "./codecs/subscribe-codec.js";
 import { workRequestCodec, workResponseCodec } from "./codecs/work-codec.js";
 import type * as admin from "./messages/admin-messages.js";
+import type * as amqp from "./messages/amqp-messages.js";
 import type * as backup from "./messages/backup-messages.js";
 import type * as connection from "./messages/connection-messages.js";
 import type * as copy from "./messages/copy-messages.js";
@@ -150,6 +151,15 @@ export type ConnectionService = {
   readonly CloseConnection: UnaryMethod<connection.CloseConnectionRequest, connection.CloseConnectionResponse>;
 };
 export const connectionService = service<ConnectionService>("quire.v1.ConnectionService");
+
+export type AmqpService = {
+  readonly ListAmqpObjects: UnaryMethod<amqp.ListAmqpObjectsRequest, amqp.ListAmqpObjectsResponse>;
+  readonly DeclareAmqpObject: UnaryMethod<amqp.DeclareAmqpObjectRequest, messages.Empty>;
+  readonly DeleteAmqpObject: UnaryMethod<amqp.DeleteAmqpObjectRequest, amqp.DeleteAmqpObjectResponse>;
+  readonly PurgeAmqpQueue: UnaryMethod<amqp.PurgeAmqpQueueRequest, amqp.PurgeAmqpQueueResponse>;
+  readonly ImportDefinitions: UnaryMethod<amqp.ImportDefinitionsRequest, amqp.ImportDefinitionsResponse>;
+};
+export const amqpService = service<AmqpService>("quire.v1.AmqpService");
 
 export type SecurityService = {
   readonly GetCaller: UnaryMethod<messages.Empty, security.GetCallerResponse>;

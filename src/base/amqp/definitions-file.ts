@@ -2,6 +2,7 @@
 import { QuireError } from "../errors.js";
 import { shown } from "../shown.js";
 import { sortedJson } from "./descriptions.js";
+import { tableOfJson } from "./table-json.js";
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -24,8 +25,11 @@ const integer: FieldType<number> = { expected: "a whole number", read: (value) =
 const object: FieldType<Json> = {
   expected: "an object",
   read(value) {
-    if (!Array.isArray(value)) return isObject(value) ? value : undefined;
-    return value.every((pair) => Array.isArray(pair) && pair.length === 2) ? Object.fromEntries(value) : undefined;
+    const json = Array.isArray(value) && value.every((pair) => Array.isArray(pair) && typeof pair[0] === "string") ? Object.fromEntries(value) : value;
+    if (!isObject(json)) return undefined;
+    // Refuses names that are too long, and nesting that would overflow the stack.
+    tableOfJson(json);
+    return json;
   },
 };
 /** Releases before 3.9 write the tags of a user as one text with commas. */
@@ -36,7 +40,6 @@ const words: FieldType<readonly string[]> = {
     return Array.isArray(list) && list.every((word) => typeof word === "string") ? [...new Set(list.flatMap((word) => word.trim() || []))] : undefined;
   },
 };
-const anything: FieldType<unknown> = { expected: "a value", read: (value) => value ?? null };
 const or = <Value>(type: FieldType<Value>, otherwise: Value): FieldType<Value> => ({ ...type, read: (value) => type.read(value ?? otherwise) });
 
 const table = or(object, {});
@@ -45,12 +48,12 @@ const named = { vhost: text, name: text };
 
 /** The lists of a file, in an order in which no entry needs a later one. */
 const FIELDS = {
-  vhosts: { name: text, default_queue_type: optional, metadata: table, limits: table },
+  vhosts: { name: text, default_queue_type: optional, metadata: table },
   users: { name: text, password_hash: optional, password: optional, hashing_algorithm: optional, tags: or(words, []), limits: table },
   permissions: { vhost: text, user: text, configure: optional, write: optional, read: optional },
-  topic_permissions: { vhost: text, user: text, exchange: text },
+  topic_permissions: { vhost: text, user: text, exchange: text, write: optional, read: optional },
   global_parameters: { name: text },
-  parameters: { ...named, component: text, value: anything },
+  parameters: { ...named, component: text },
   policies: { ...named, pattern: text, "apply-to": or(text, "all"), priority: or(integer, 0), definition: object },
   exchanges: { ...named, type: or(text, "direct"), durable: or(flag, true), auto_delete: or(flag, false), internal: or(flag, false), arguments: table },
   queues: { ...named, type: optional, durable: or(flag, true), auto_delete: or(flag, false), arguments: table },

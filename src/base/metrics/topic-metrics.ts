@@ -67,6 +67,16 @@ export const topicMetrics = {
     labels: [],
     help: "New assignments of partitions to the members of consumer groups that this broker coordinates.",
   },
+  quire_amqp_queue_messages: {
+    type: "gauge",
+    labels: ["vhost", "queue", "state"],
+    help: "Messages of a stored AMQP queue that this broker leads, by state: ready, unacknowledged or delayed.",
+  },
+  quire_amqp_queue_consumers: {
+    type: "gauge",
+    labels: ["vhost", "queue"],
+    help: "Consumers of a stored AMQP queue that this broker leads. Use the maximum, not the sum.",
+  },
   quire_queue_jobs: {
     type: "gauge",
     labels: ["group", "topic", "state"],

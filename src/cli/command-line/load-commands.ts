@@ -3,6 +3,7 @@
  * as starting Node.
  */
 import type { CommandModule } from "yargs";
+import type { AmqpKind } from "../../client/index.js";
 import { commandGroup, nameOf } from "./command.js";
 import { withoutMark } from "./operands.js";
 import { unknownCommand } from "./usage-errors.js";
@@ -72,6 +73,21 @@ const transactionCommands: Commands = {
 const connectionCommands: Commands = {
   list: async () => (await import("../commands/connection-list.js")).connectionListCommand,
   close: async () => (await import("../commands/connection-close.js")).connectionCloseCommand,
+};
+
+const amqpGroup = (kind: AmqpKind, summary: string) => async (): Promise<CommandModule> => {
+  const [{ amqpListCommands }, { amqpChangeCommands }] = await Promise.all([import("../commands/amqp-list.js"), import("../commands/amqp-change.js")]);
+  return commandGroup(`amqp ${kind}`, summary, [amqpListCommands[kind], ...amqpChangeCommands[kind]]);
+};
+
+const amqpCommands: Commands = {
+  import: async () => (await import("../commands/amqp-import.js")).amqpImportCommand,
+  export: async () => (await import("../commands/amqp-export.js")).amqpExportCommand,
+  vhost: amqpGroup("vhost", "List, create and delete virtual hosts"),
+  queue: amqpGroup("queue", "List, create, purge and delete queues"),
+  exchange: amqpGroup("exchange", "List, create and delete exchanges"),
+  binding: amqpGroup("binding", "List, create and delete bindings"),
+  policy: amqpGroup("policy", "List, set and delete policies"),
 };
 
 const clusterCommands: Commands = {
@@ -166,6 +182,7 @@ const commands: Commands = {
   schedule: async (args) => commandGroup("schedule", "Show, set and delete repeating jobs", await load("schedule", scheduleCommands, args)),
   schema: async (args) => commandGroup("schema", "Keep schemas, and check their changes", await load("schema", schemaCommands, args)),
   transaction: async (args) => commandGroup("transaction", "Show and abort open transactions", await load("transaction", transactionCommands, args)),
+  amqp: async (args) => commandGroup("amqp", "Import RabbitMQ's definitions; show and change exchanges and queues", await load("amqp", amqpCommands, args)),
   connection: async (args) => commandGroup("connection", "Show and close the connections of clients", await load("connection", connectionCommands, args)),
   cluster: async (args) => commandGroup("cluster", "Show and rebalance the cluster, and finish an upgrade", await load("cluster", clusterCommands, args)),
   broker: async (args) => commandGroup("broker", "Drain, remove and replace brokers", await load("broker", brokerCommands, args)),

@@ -2,6 +2,7 @@ import { JOB_STATES } from "../../base/queues/job-states.js";
 import type { QueueDescription } from "../../client/index.js";
 import { formatDuration } from "../../config/units.js";
 import { formatOldest, formatReported, formatWorkers, queueCondition, queueSettingRows, queueTotalRows } from "../../console/web/model/queues.js";
+import { amqpQueueRow } from "../amqp/amqp-queue-text.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
@@ -36,6 +37,7 @@ function textOf(queue: QueueDescription, words: string): string {
     properties([
       ["group", queue.group],
       ["topic", queue.topic],
+      ...amqpQueueRow(queue.amqpQueue),
       ["state", typeof condition === "string" ? condition : condition.text],
       ["oldest waiting", formatOldest(queue)],
       ["workers", formatWorkers(queue)],

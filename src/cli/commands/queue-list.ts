@@ -1,6 +1,7 @@
 import { JOB_STATES } from "../../base/queues/job-states.js";
 import type { QueueDescription } from "../../client/index.js";
 import { formatOldest, formatReported, formatWorkers, queueCondition } from "../../console/web/model/queues.js";
+import { amqpQueueCell, amqpQueueHead } from "../amqp/amqp-queue-text.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
@@ -32,7 +33,7 @@ const NONE = 'No queue groups. The first worker creates one: topic.work("NAME", 
 
 const tableOf = (queues: readonly QueueDescription[]): string =>
   table(
-    ["GROUP", "TOPIC", "STATE", ...JOB_STATES.map((state) => state.toUpperCase()), "OLDEST", "WORKERS"],
+    ["GROUP", "TOPIC", "STATE", ...JOB_STATES.map((state) => state.toUpperCase()), "OLDEST", "WORKERS", ...amqpQueueHead(queues)],
     queues.map((queue) => {
       const condition = queueCondition({ ...queue, workers: queue.workers.length });
       return [
@@ -42,6 +43,7 @@ const tableOf = (queues: readonly QueueDescription[]): string =>
         ...JOB_STATES.map((state) => formatReported(queue[state], queue)),
         formatOldest(queue),
         formatWorkers(queue),
+        ...amqpQueueCell(queue.amqpQueue),
       ];
     }),
   );

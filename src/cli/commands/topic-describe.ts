@@ -1,4 +1,5 @@
 import type { Quire, ReplicaDescription, TopicDescription } from "../../client/index.js";
+import { amqpQueueRow } from "../amqp/amqp-queue-text.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
@@ -46,7 +47,7 @@ function textOf({ topic, partitions }: Described): string {
   const missing = missingInTopic(topic);
   const moving = partitions.filter(({ target }) => target !== undefined).length;
   return [
-    properties([["topic", topic.name], ["id", topic.topicId], ["created", new Date(topic.createdMs).toISOString()], ...settingRows(topic)]),
+    properties([["topic", topic.name], ...amqpQueueRow(topic.amqpQueue), ["id", topic.topicId], ["created", new Date(topic.createdMs).toISOString()], ...settingRows(topic)]),
     table(
       ["PARTITION", "LEADER", "TERM", "REPLICAS", "COMPLETE", "EARLIEST", "LATEST"],
       partitions.map(({ partition, leader, term, replicas, target, replicaStates, earliest, latest }) => [

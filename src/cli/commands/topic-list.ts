@@ -1,3 +1,4 @@
+import { amqpQueueCell, amqpQueueHead } from "../amqp/amqp-queue-text.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption, prefixOption } from "../options/shared-options.js";
@@ -14,14 +15,15 @@ export const topicListCommand = command({
     if (topics.length === 0) return print("No topics. To create one: quire topic create NAME");
     print(
       table(
-        ["TOPIC", "PARTITIONS", "N", "W", "R", "FLUSH"],
-        topics.map(({ name, partitions, replicas, writeQuorum, readQuorum, settings }) => [
+        ["TOPIC", "PARTITIONS", "N", "W", "R", "FLUSH", ...amqpQueueHead(topics)],
+        topics.map(({ name, partitions, replicas, writeQuorum, readQuorum, settings, amqpQueue }) => [
           name,
           partitions,
           replicas,
           writeQuorum,
           readQuorum,
           settings.flush ?? "batch",
+          ...amqpQueueCell(amqpQueue),
         ]),
       ),
     );

@@ -1,3 +1,4 @@
+import { groupBy } from "../../base/algorithms/group-by.js";
 import { amqpLimits } from "../../base/amqp/amqp-limits.js";
 import { type DefinitionsFile, type FileEntry, LIST_NAMES, type ListName } from "../../base/amqp/definitions-file.js";
 
@@ -46,13 +47,19 @@ function references(file: DefinitionsFile): (list: ListName, entry: Entry) => Pl
   for (const list of ["vhosts", "users", "exchanges", "queues"] as const) {
     for (const entry of file[list]) known.set(keyOf(list, entry.name, "vhost" in entry ? entry.vhost : ""), [list, entry]);
   }
+  const topicPermissions = groupBy(file.topic_permissions, ({ user, vhost }) => keyOf("permissions", user, vhost));
   return (list, entry) => {
     const keys = "vhost" in entry ? [keyOf("vhosts", entry.vhost)] : [];
-    if (list === "permissions") keys.push(keyOf("users", (entry as FileEntry<"permissions">).user));
+    const limiting: Placed[] = [];
+    if (list === "permissions") {
+      const { user, vhost } = entry as FileEntry<"permissions">;
+      keys.push(keyOf("users", user));
+      for (const each of topicPermissions.get(keyOf(list, user, vhost)) ?? []) limiting.push(["topic_permissions", each]);
+    }
     if (list === "bindings") {
       const { vhost, source, destination, destination_type: type } = entry as FileEntry<"bindings">;
       keys.push(keyOf("exchanges", source, vhost), keyOf(type === "queue" ? "queues" : "exchanges", destination, vhost));
     }
-    return keys.flatMap((key) => (known.has(key) ? [known.get(key) as Placed] : []));
+    return [...keys.flatMap((key) => (known.has(key) ? [known.get(key) as Placed] : [])), ...limiting];
   };
 }

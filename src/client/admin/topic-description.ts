@@ -1,3 +1,4 @@
+import type { AmqpName } from "../../base/amqp/topology.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
 import { cleanupFrom, cleanupNumber, FlushMode, type TopicMessage } from "../../wire/messages/admin-messages.js";
 import type { CallLimits } from "../connection/calls.js";
@@ -119,6 +120,8 @@ export interface TopicDescription {
   /** The version of the topic, which increases with every change. */
   readonly version: number;
   readonly partitionStates: readonly PartitionDescription[];
+  /** Present if the topic holds the messages of an AMQP queue, and is deleted with it. */
+  readonly amqpQueue?: AmqpName;
 }
 
 export interface DescribeTopicOptions extends CallLimits {
@@ -136,7 +139,7 @@ export function settingsMessage({ flush, cleanup, ...numbers }: TopicSettings): 
 
 /** @internal */
 export function topicDescription(topic: TopicMessage): TopicDescription {
-  const { partitionStates, settings, ...rest } = topic;
+  const { partitionStates, settings, amqpQueue, ...rest } = topic;
   const numbers: { -readonly [Name in (typeof NUMBER_SETTINGS)[number]]?: number } = {};
   for (const name of NUMBER_SETTINGS) {
     // The settings are copied by name, because the protobuf decoder adds further properties for optional fields.
@@ -146,6 +149,7 @@ export function topicDescription(topic: TopicMessage): TopicDescription {
   const cleanup = cleanupFrom(settings?.cleanup);
   return {
     ...rest,
+    ...(amqpQueue && { amqpQueue }),
     settings: { ...numbers, flush: settings?.flushMode === FlushMode.interval ? "interval" : "batch", ...(cleanup !== undefined && { cleanup }) },
     partitionStates: partitionStates.map(({ partition, replicaNodeIds, leaderNodeId, term, replicaStates, targetNodeIds }) => ({
       partition,

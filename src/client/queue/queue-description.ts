@@ -1,3 +1,4 @@
+import type { AmqpName } from "../../base/amqp/topology.js";
 import { type Filter, normalFilter } from "../../base/filters/filter.js";
 import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/messages/queue-messages.js";
 import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
@@ -14,6 +15,8 @@ export interface QueueSummary extends Required<Omit<QueueOptions, "retries" | "l
   readonly abandonAfterMs?: number;
   /** Absent if every record is a job. */
   readonly filter?: Filter;
+  /** Present if the group serves an AMQP queue, whose arguments and policy then apply. */
+  readonly amqpQueue?: AmqpName;
 }
 
 /** A queue group with the numbers of its jobs. */
@@ -112,7 +115,7 @@ export interface JobEvent extends JobPlace {
 }
 
 /** @internal */
-export function queueSummary({ topic, group, settings }: QueueMessage): QueueSummary {
+export function queueSummary({ topic, group, settings, amqpQueue }: QueueMessage): QueueSummary {
   const { failuresMax = 0, retryDelayMsMin = 0, retryDelayMsMax = 0, lostLeasesMax = 0, concurrencyMax = 0, rateMax = 0, ratePeriodMs = 0 } = settings ?? {};
   const filter = normalFilter(settings?.filter);
   return {
@@ -128,6 +131,7 @@ export function queueSummary({ topic, group, settings }: QueueMessage): QueueSum
     strict: settings?.strict ?? false,
     ...(settings?.abandonAfterMs ? { abandonAfterMs: settings.abandonAfterMs } : {}),
     ...(filter && { filter }),
+    ...(amqpQueue && { amqpQueue }),
   };
 }
 

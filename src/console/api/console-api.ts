@@ -6,6 +6,7 @@ import { systemClock, systemRandom } from "../../base/system-ports.js";
 import { type ConnectOptions, connect, type Quire } from "../../client/index.js";
 import { type ConsoleSecurity, NO_SECURITY } from "../console-security.js";
 import type { Playground } from "../playground.js";
+import { amqpRoutes } from "./amqp-routes.js";
 import { errorAnswer, HttpError } from "./api-error.js";
 import { changeRoutes } from "./change-routes.js";
 import { clientOptions, type Login } from "./client-options.js";
@@ -87,6 +88,7 @@ class ClusterConsoleApi implements ConsoleApi {
       ...queueRoutes,
       ...transactionRoutes,
       ...connectionRoutes,
+      ...amqpRoutes,
       ...(options.playground === undefined ? [] : playgroundRoutes(options.playground, clock)),
     ];
   }

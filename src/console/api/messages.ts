@@ -16,6 +16,8 @@
  * | `GET /topics/:topic/schedules` | `SchedulesAnswer` |
  * | `GET /transactions` | `TransactionList` of the client |
  * | `GET /connections?contains=&order=&after=&pageSize=` | `ConnectionPage` of the client |
+ * | `GET /amqp` | `AmqpAnswer` |
+ * | `GET /amqp/objects?kind=&vhost=&source=&contains=&order=&after=&pageSize=` | `StatisticsPage` of the client's `AmqpObjects[kind]` |
  * | `GET /history?cluster=true` or `?nodeId=` or `?topic=` or `?group=` or `?topic=&queue=`, with `&durationMs=` | `History` |
  * | `GET /topics/:topic/records?…` (the fields of `RecordQuery`) | lines of `SearchLine`, as the search goes on; ends when the browser cancels the request |
  * | `GET /topics/:topic/records/:partition/:offset` | `WholeRecord` |
@@ -70,6 +72,10 @@ export interface ClusterAnswer extends ClusterStatistics {
   readonly clusterId: string;
   /** Whether the console can kill, pause and start brokers. */
   readonly playground: boolean;
+}
+
+export interface AmqpAnswer {
+  readonly vhosts: readonly AmqpObjects["vhost"][];
 }
 
 export interface TopicAnswer {

@@ -6,9 +6,9 @@ import { callRuleOf, type MethodRules } from "./method-rules.js";
 export const auditChanges =
   (audit: Audit, rules: MethodRules): CallStep =>
   (call) => {
-    if (call.isStream)
-      call.guards = { ...call.guards, auditChange: (object, outcome) => audit(changeEvent(call.context.caller, call.method, object, outcome)) };
     const row = callRuleOf(call, rules);
+    if (call.isStream || row?.usesSession === true)
+      call.guards = { ...call.guards, auditChange: (object, outcome) => audit(changeEvent(call.context.caller, call.method, object, outcome)) };
     if (row === undefined) return;
     const requested = row.change?.(call.request as never);
     if (requested === undefined) return;

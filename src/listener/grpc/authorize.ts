@@ -19,7 +19,7 @@ export const authorize =
     const row = rules.get(call.method);
     assert(row !== undefined, "every method has a row in the table of permissions");
     call.context = { ...call.context, permissions };
-    if (call.isStream) call.guards = { ...call.guards, ...access };
+    if (call.isStream || ("needs" in row && row.usesSession === true)) call.guards = { ...call.guards, ...access };
     if ("steps" in row) return undefined;
     const needs = (): readonly Permission[] => row.needs(call.request as never, lookup, call.context.caller);
     const admit = (needed: readonly Permission[]): void => {

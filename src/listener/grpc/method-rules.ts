@@ -10,6 +10,8 @@ export interface CallRule<Request, Lookup> {
   readonly needs: (request: Request, lookup: Lookup, caller: Caller) => readonly Permission[];
   /** Whether the call can last long. It then ends when one of its permissions is withdrawn, or its credential is revoked. */
   readonly waits?: boolean;
+  /** Whether the handler of a unary method checks permissions and records changes itself, through `ActiveCall.session`. */
+  readonly usesSession?: boolean;
   /** Whether the request or its response contains a password or a token. */
   readonly carriesSecret?: (request: Request) => boolean;
   /** Returns the fields for the audit log if the request is an administrative change. They never include a secret or a record. */

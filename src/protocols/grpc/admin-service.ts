@@ -1,6 +1,7 @@
 import { type CallContext, maySee } from "../../base/call-context.js";
 import { limits } from "../../base/limits.js";
 import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
+import type { TopicInfo } from "../../cluster/view.js";
 import { raiseClusterFeatureLevel } from "../../routing/feature-level.js";
 import { confirmTopic } from "../../routing/newest-topic.js";
 import * as routing from "../../routing/topics.js";
@@ -13,6 +14,7 @@ import type {
   ListTopicsRequest,
   ListTopicsResponse,
   RaiseFeatureLevelResponse,
+  TopicMessage,
   TransferLeaderRequest,
   TrimRecordsRequest,
   TrimRecordsResponse,
@@ -34,13 +36,18 @@ export async function createTopic(edge: Edge, request: CreateTopicRequest, conte
   return { topic: topicMessage(await routing.createTopic(edge, parseCreateTopic(request), context)) };
 }
 
+function described({ view }: Edge, topic: TopicInfo): Init<TopicMessage> {
+  const owner = view.amqp.queuesOfTopic(topic.name).find(({ ownsTopic }) => ownsTopic);
+  return { ...topicMessage(routing.describeTopic(view, topic)), ...(owner && { amqpQueue: { vhost: owner.vhost, name: owner.name } }) };
+}
+
 export async function getTopic(edge: Edge, request: GetTopicRequest, context: CallContext): Promise<Init<GetTopicResponse>> {
   const name = topicName(request.name, "name");
   // A partition can have records before this broker knows it.
   if (request.confirmed) await confirmTopic(edge, name, context);
   await edge.topicLookup.catchUp([name], context);
   const topic = await routing.findTopic(edge, name, context);
-  const message = topicMessage(routing.describeTopic(edge.view, topic));
+  const message = described(edge, topic);
   if (!request.replicaStates) return { topic: message };
   return { topic: { ...message, partitionStates: partitionStates(edge.view, topic, await edge.completeness.ofTopic(topic)) } };
 }
@@ -56,7 +63,7 @@ export async function listTopics(edge: Edge, request: ListTopicsRequest, context
   const page = selected.slice(0, listedAtOnce(selected));
   const last = page.at(-1);
   return {
-    topics: page.map((topic) => topicMessage(routing.describeTopic(edge.view, topic))),
+    topics: page.map((topic) => described(edge, topic)),
     nextPageToken: found.length > page.length && last !== undefined ? encodePageToken({ after: last.name, prefix }) : "",
   };
 }

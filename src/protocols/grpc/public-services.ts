@@ -8,11 +8,13 @@ import { StartOffsets } from "../../routing/start-offsets.js";
 import { answerTransactionPeer } from "../../routing/transactions/peer-requests.js";
 import { WholeTransactions } from "../../routing/transactions/whole-transactions.js";
 import { ProducerIdRate } from "../../security/quotas/producer-id-rate.js";
+import type { SessionCall } from "../../security/session-call.js";
 import type { Handlers } from "../../wire/method.js";
 import { loadedService } from "../../wire/server/loaded-service.js";
 import {
   accessPeerService,
   adminService,
+  amqpService,
   backupService,
   clusterService,
   connectionService,
@@ -31,6 +33,7 @@ import {
 } from "../../wire/services.js";
 import type { RpcServer } from "../../wire/transport.js";
 import * as admin from "./admin-service.js";
+import * as amqp from "./amqp-service.js";
 import { append } from "./append.js";
 import * as backup from "./backup-service.js";
 import type { CallPipeline } from "./call-pipeline.js";
@@ -238,6 +241,20 @@ export function addSecurityService(server: Pick<RpcServer, "addService">, edge: 
     ListRules: reads(LOOKUP_MS, listRules),
     SetQuota: writes(ADMIN_MS, setQuota),
     ListQuotas: reads(LOOKUP_MS, listQuotas),
+  });
+}
+
+/** Adds AmqpService, which only the server for clients has: brokers forward its changes as commands. */
+export function addAmqpService(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline): void {
+  const { reads, add } = registry(server, edge, calls);
+  const changes = <Request, Answer>(handle: (edge: Edge, request: Request, call: SessionCall) => Promise<Answer>) =>
+    calls.unary<Request, Answer>({ deadlineMs: ADMIN_MS, writes: true }, (request, _context, call) => handle(edge, request, call.session));
+  add(amqpService, {
+    ListAmqpObjects: reads(ADMIN_MS, amqp.listAmqpObjects),
+    DeclareAmqpObject: changes(amqp.declareAmqpObject),
+    DeleteAmqpObject: changes(amqp.deleteAmqpObject),
+    PurgeAmqpQueue: changes(amqp.purgeAmqpQueue),
+    ImportDefinitions: changes(amqp.importDefinitions),
   });
 }
 

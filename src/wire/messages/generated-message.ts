@@ -1,5 +1,6 @@
 import type { MessageTypeDefinition } from "@grpc/proto-loader";
 import type { ProtoGrpcType as AdminProto } from "../generated/admin.js";
+import type { ProtoGrpcType as AmqpProto } from "../generated/amqp.js";
 import type { ProtoGrpcType as BackupProto } from "../generated/backup.js";
 import type { ProtoGrpcType as ClusterProto } from "../generated/cluster.js";
 import type { ProtoGrpcType as ConnectionProto } from "../generated/connection.js";
@@ -14,6 +15,7 @@ import type { ProtoGrpcType as StatisticsProto } from "../generated/statistics.j
 import type { ProtoGrpcType as TransactionProto } from "../generated/transaction.js";
 
 type Definitions = (AdminProto &
+  AmqpProto &
   BackupProto &
   ClusterProto &
   ConnectionProto &

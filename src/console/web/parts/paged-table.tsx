@@ -17,6 +17,8 @@ interface PagedTableProps<Item, Answer> {
   readonly path: string;
   /** What one row is, such as "topic". */
   readonly thing: string;
+  /** Default: `thing` with an s. */
+  readonly things?: string;
   /** What the filter searches. Default: "name". */
   readonly searched?: string;
   readonly columns: readonly Column<Item>[];
@@ -33,7 +35,7 @@ interface PagedTableProps<Item, Answer> {
 
 /** A list that the server filters, sorts and divides into pages of 100 rows. The address of the page keeps the filter and the order. */
 export function PagedTable<Item, Answer extends StatisticsPage<Item> = StatisticsPage<Item>>(props: PagedTableProps<Item, Answer>) {
-  const { path, thing, searched = "name", actions, keyOf, href, orderDefault, warningsOf, empty } = props;
+  const { path, thing, things = `${thing}s`, searched = "name", actions, keyOf, href, orderDefault, warningsOf, empty } = props;
   const { query } = route.value;
   const contains = query.get("contains") ?? "";
   const order = query.get("order") ?? orderDefault;
@@ -49,9 +51,9 @@ export function PagedTable<Item, Answer extends StatisticsPage<Item> = Statistic
   return (
     <>
       <div class="toolbar">
-        <Filter label={`Filter ${thing}s by ${searched}`} value={contains} onChange={(value) => select({ contains: value })} />
+        <Filter label={`Filter ${things} by ${searched}`} value={contains} onChange={(value) => select({ contains: value })} />
         <span class="muted" role="status">
-          {polled.answer !== undefined && plural(polled.answer.total, thing)}
+          {polled.answer !== undefined && plural(polled.answer.total, thing, things)}
         </span>
       </div>
       {polled.answer !== undefined &&
@@ -64,7 +66,7 @@ export function PagedTable<Item, Answer extends StatisticsPage<Item> = Statistic
         {({ items, total, next }) => (
           <>
             {items.length > 0 && (
-              <Table label={`${thing}s`} columns={columns} rows={items} keyOf={keyOf} href={href} order={order} onOrder={(value) => select({ order: value })} />
+              <Table label={things} columns={columns} rows={items} keyOf={keyOf} href={href} order={order} onOrder={(value) => select({ order: value })} />
             )}
             {items.length === 0 &&
               (contains === "" ? (

@@ -2,6 +2,7 @@ import { useEffect } from "preact/hooks";
 import type { Permission } from "../../../base/access/access.js";
 import type { ClusterAnswer } from "../../api/messages.js";
 import { plural } from "../model/format.js";
+import { Amqp } from "../pages/amqp.js";
 import { Brokers } from "../pages/brokers.js";
 import { Connections } from "../pages/connections.js";
 import { GroupPage } from "../pages/group.js";
@@ -89,6 +90,7 @@ function View({ route: { segments, query } }: { readonly route: Route }) {
   if (view === "topics") return <Topics />;
   if (view === "groups") return kafkaGroup === null ? <Groups /> : <GroupPage key={`kafka ${kafkaGroup}`} name={kafkaGroup} kafka />;
   if (view === "queues") return <Queues />;
+  if (view === "amqp") return <Amqp />;
   if (view === "transactions") return <Transactions />;
   if (view === "connections") return <Connections />;
   if (view === "brokers") return <Brokers />;

@@ -26,7 +26,7 @@ export const pathOf = (...parts: readonly (string | number)[]): string => `/${pa
 export function withQuery(path: string, parameters: Parameters): string {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== "");
   const query = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString();
-  return query === "" ? path : `${path}?${query}`;
+  return query === "" ? path : `${path}${path.includes("?") ? "&" : "?"}${query}`;
 }
 
 async function call(path: string, options: RequestInit): Promise<Response> {

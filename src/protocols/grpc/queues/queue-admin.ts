@@ -84,7 +84,10 @@ export async function renewLeases(edge: Edge, { workers }: messages.RenewLeasesR
   return {};
 }
 
-const queueMessage = ({ id, topic, name, settings }: QueueGroupInfo): Init<messages.QueueMessage> => ({ id, topic, group: name, settings });
+const queueMessage = ({ id, topic, name, settings, amqp }: QueueGroupInfo): Init<messages.QueueMessage> => ({
+  ...{ id, topic, group: name, settings },
+  ...(amqp && { amqpQueue: { vhost: amqp.vhost, name: amqp.name } }),
+});
 
 async function withStatus(edge: Edge, groups: readonly QueueGroupInfo[], context: CallContext): Promise<Init<messages.QueueMessage>[]> {
   const reports = await routing.reportQueues(edge, groups, context);

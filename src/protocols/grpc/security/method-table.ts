@@ -222,6 +222,17 @@ const ConnectionService = {
   },
 } satisfies ServiceRows<services.ConnectionService>;
 
+/** The handlers check the same permissions as the AMQP listener, and record each change. */
+const changesAmqp = { ...bySession, usesSession: true };
+
+const AmqpService = {
+  ListAmqpObjects: filtered,
+  DeclareAmqpObject: changesAmqp,
+  DeleteAmqpObject: changesAmqp,
+  PurgeAmqpQueue: { ...changesAmqp, change: ({ vhost, name }) => ({ vhost: shortened(vhost), name: shortened(name) }) },
+  ImportDefinitions: { ...altersCluster, usesSession: true, carriesSecret: ({ json }) => /"password(_hash)?"\s*:\s*"[^"]/.test(json) },
+} satisfies ServiceRows<services.AmqpService>;
+
 const QueuePeerService = {
   Ask: { needs: ({ json }, lookup) => toAskQueues(JSON.parse(json), lookup) },
 } satisfies ServiceRows<services.QueuePeerService>;
@@ -273,7 +284,7 @@ const byPath = (prefix: string, services: Record<string, Record<string, CallRow<
 
 /** The rows by the path of their method. */
 export const methodTable: ReadonlyMap<string, CallRow<never> | StreamRow> = new Map([
-  ...byPath("quire.v1", { ProduceService, FetchService, CopyService, GroupService, TransactionService, QueueService }),
+  ...byPath("quire.v1", { ProduceService, FetchService, CopyService, GroupService, TransactionService, QueueService, AmqpService }),
   ...byPath("quire.v1", { ClusterService, AdminService, OperationsService, BackupService, StatisticsService, SecurityService, ConnectionService }),
   ...byPath("quire.internal.v1", { QueuePeerService, TransactionPeerService, AccessPeerService, OperationsPeerService }),
 ]);

@@ -2,6 +2,7 @@
 import { type AccessRule, AMQP_RESOURCES, type Operation } from "../../../base/access/access.js";
 import { isStoredName } from "../../../base/access/access-names.js";
 import { isRuleName } from "../../../base/access/rule-names.js";
+import { groupBy } from "../../../base/algorithms/group-by.js";
 import { onExchange, onVhost, ruleNameOf } from "../../../base/amqp/amqp-permissions.js";
 import type { FileEntry } from "../../../base/amqp/definitions-file.js";
 import { QuireError } from "../../../base/errors.js";
@@ -59,7 +60,7 @@ export const tagSteps = (importing: Importing): Step[] =>
   );
 
 export const permissionSteps = (importing: Importing): Step[] => {
-  const restricted = Map.groupBy(importing.file.topic_permissions, ({ vhost, user }) => JSON.stringify([vhost, user]));
+  const restricted = groupBy(importing.file.topic_permissions, ({ vhost, user }) => JSON.stringify([vhost, user]));
   return importing.file.permissions.map((permission) => {
     const { vhost, user } = permission;
     const topics = restricted.get(JSON.stringify([vhost, user])) ?? [];
@@ -103,6 +104,8 @@ function grant(importing: Importing, user: string, grants: readonly Grant[], rea
   const keyOf = ({ deny, operation, resource, name }: AccessRule): string => `${deny} ${operation} ${resource} ${name}`;
   const present = new Set(importing.routing.view.access.rulesOf(principal).map(keyOf));
   const rules = grants.map(({ deny = false, operation, resource, name }) => ({ principal, deny, operation, resource, name }));
+  const invalid = rules.find(({ resource, name }) => !isRuleName(resource, name));
+  if (invalid !== undefined) return { outcome: "failed", reason: `no rule can name the ${invalid.resource} ${shown(invalid.name)}` };
   const add = rules.filter((rule) => !present.has(keyOf(rule)));
   if (add.length === 0) return { outcome: "exists", reason };
   if (add.length > accessLimits.rulesPerRequest) return { outcome: "failed", reason: `it needs ${add.length} rules; the limit is ${accessLimits.rulesPerRequest}` };

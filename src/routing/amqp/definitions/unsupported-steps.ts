@@ -14,7 +14,7 @@ const COMPONENTS: ReadonlyMap<string, readonly [kind: string, reason: string]> =
 /** Every export has these, and they configure nothing. */
 const BOOKKEEPING = ["internal_cluster_id", "cluster_name", "cluster_tags", "imported_definition_hash"];
 
-const TOPIC_PERMISSION = "rules cannot name routing keys; the user gets no access to this exchange, unless you allow all keys with quire rule allow";
+const TOPIC_PERMISSION = "rules cannot name routing keys; where it limits them, a rule denies the whole exchange, which quire rule remove undoes";
 
 export const unsupportedSteps = ({ file }: Importing): Step[] => [
   ...file.topic_permissions.map(({ vhost, user, exchange }) => step("topic permission", vhost, `${user} on ${exchange}`, TOPIC_PERMISSION)),

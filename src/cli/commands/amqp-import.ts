@@ -1,0 +1,53 @@
+import { readDefinitions } from "../../base/amqp/definitions-file.js";
+import { formatCount } from "../../base/text/format.js";
+import { importText } from "../amqp/import-text.js";
+import { command } from "../command-line/command.js";
+import { ExitCode } from "../command-line/exit-codes.js";
+import { connectionOptions, withQuire } from "../options/connection.js";
+import { dryRunOption, jsonOption } from "../options/shared-options.js";
+import { print, printJson, printMessage } from "../output/print.js";
+import { showProgressBar } from "../output/progress-bar.js";
+
+export const amqpImportCommand = command({
+  usage: "amqp import <file>",
+  summary: "Create what the cluster lacks of RabbitMQ's definitions, and list what does not carry over. Can be repeated",
+  positionals: { file: { type: "string", demandOption: true, describe: "File from rabbitmqctl export_definitions" } },
+  options: {
+    vhost: { type: "string", requiresArg: true, describe: "Only this virtual host and its users. The file of a single virtual host is imported into it" },
+    ...dryRunOption,
+    verbose: { type: "boolean", default: false, describe: "Name every object that is created or left out" },
+    ...jsonOption,
+    ...connectionOptions,
+    timeout: { ...connectionOptions.timeout, default: "60s", describe: "Give up if one request takes longer" },
+  },
+  examples: [
+    ["$0 amqp import definitions.json --dry-run", "show what would be created, what exists and what conflicts"],
+    ["$0 amqp import definitions.json", "the exit code is 1 if an object conflicts or is refused; all others are imported"],
+  ],
+  async run(args) {
+    const { readDefinitionsFile } = await import("../amqp/read-definitions-file.js");
+    // A wrong file is reported without a cluster.
+    const file = readDefinitions(await readDefinitionsFile(args.file), args.vhost);
+    const dryRun = args["dry-run"];
+    const entries = await withQuire(args, async (quire) => {
+      const bar = showProgressBar(dryRun ? "Checking" : "Importing");
+      let isBegun = false;
+      const onProgress = (done: number, total: number): void => {
+        isBegun = true;
+        bar.update(done / total, () => `${formatCount(done)} of ${formatCount(total)}`);
+      };
+      try {
+        return await quire
+          .amqp()
+          .importDefinitions(file, { dryRun, onProgress })
+          .finally(() => bar.stop());
+      } catch (thrown) {
+        if (isBegun && !dryRun && !args.json) printMessage("The import is not complete. To continue it, run the command again.");
+        throw thrown;
+      }
+    });
+    if (entries.some(({ outcome }) => outcome === "conflict" || outcome === "failed")) process.exitCode = ExitCode.failed;
+    if (args.json) return printJson({ dryRun, entries });
+    print(importText(entries, { isDryRun: dryRun, isVerbose: args.verbose }));
+  },
+});

@@ -1,0 +1,32 @@
+import { AMQP_KINDS } from "../../base/amqp/descriptions.js";
+import { QuireError } from "../../client/index.js";
+import { Fields } from "./fields.js";
+import type { AmqpAnswer } from "./messages.js";
+import { PAGE_FIELDS, pageOf } from "./read-routes.js";
+import type { Route } from "./routes.js";
+
+/** The requests that list the objects of AMQP. Names are parameters, because they can contain slashes. */
+export const amqpRoutes: readonly Route[] = [
+  {
+    kind: "read",
+    path: "/amqp",
+    async run(quire, { query }): Promise<AmqpAnswer> {
+      Fields.ofQuery(query, []);
+      try {
+        return { vhosts: await quire.amqp().list("vhost") };
+      } catch (thrown) {
+        if (thrown instanceof QuireError && thrown.reason === "UNSUPPORTED") return { vhosts: [] };
+        throw thrown;
+      }
+    },
+  },
+  {
+    kind: "read",
+    path: "/amqp/objects",
+    async run(quire, { query }) {
+      const fields = Fields.ofQuery(query, ["kind", "vhost", "source", ...PAGE_FIELDS]);
+      const selection = { vhost: fields.text("vhost"), source: fields.text("source"), order: fields.oneOf("order", ["name", "ready"]) };
+      return await quire.amqp().page(fields.required("kind", fields.oneOf("kind", AMQP_KINDS)), { ...pageOf(fields), ...selection });
+    },
+  },
+];
