@@ -6,6 +6,7 @@ import { systemClock } from "../base/system-ports.js";
 import type { BackupCalls, RawSchedule } from "../client/backup/backup-calls.js";
 import type { Quire } from "../client/index.js";
 import { type Capture, capture } from "./capture.js";
+import { type CapturedAmqp, captureAmqp } from "./capture-amqp.js";
 import type { Destination } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
 import {
@@ -40,6 +41,14 @@ export interface BackupResult {
   readonly warnings: readonly string[];
 }
 
+type ReadAmqp = (topics: Capture["topics"]) => Promise<CapturedAmqp>;
+
+interface Copied {
+  readonly topics: TopicBackup[];
+  readonly captured: Capture;
+  readonly amqp: CapturedAmqp;
+}
+
 /** These two bound the memory: each partition has one chunk in it, for a moment twice. */
 const CHUNK_BYTES = 8 * MIB;
 const PARTITIONS_AT_ONCE = 4;
@@ -60,13 +69,13 @@ export async function createBackup(quire: Quire, destination: Destination, optio
     const run = new BackupRun(await quire.backupCalls(), destination, options);
     await run.begin(newest);
     const access = options.topics.length === 0 ? await readAccess(quire) : undefined;
-    const { topics, captured } = await run.copyAll(patterns.matches);
+    const { topics, captured, amqp } = await run.copyAll(patterns.matches, (all) => captureAmqp(quire, all, options.topics.length === 0));
     // The id decides which backup is the newest, even if the clock was set back.
     const id = idOf(Math.max(captured.timeMs, newest === undefined ? 0 : timeOf(newest) + 1));
-    const manifest = { id, clusterId: quire.clusterId, timeMs: captured.timeMs, writtenBytes: run.writtenBytes, topics, access };
+    const manifest = { id, clusterId: quire.clusterId, timeMs: captured.timeMs, writtenBytes: run.writtenBytes, topics, access, amqp: amqp.objects };
     checkLock();
     await destination.commit(manifest);
-    return { manifest, pausedMs: captured.pausedMs, warnings: [...run.warnings, ...captured.warnings] };
+    return { manifest, pausedMs: captured.pausedMs, warnings: [...run.warnings, ...captured.warnings, ...amqp.warnings] };
   });
 }
 
@@ -111,7 +120,7 @@ class BackupRun implements CopyRun {
   }
 
   /** Notes the progress in the destination meanwhile. A note that cannot be written only means that more is copied again. */
-  async copyAll(isWanted: (topic: string) => boolean): Promise<{ topics: TopicBackup[]; captured: Capture }> {
+  async copyAll(isWanted: (topic: string) => boolean, readAmqp: ReadAmqp): Promise<Copied> {
     let noting = Promise.resolve();
     let notedBytes = 0;
     const note = (): void => {
@@ -122,7 +131,7 @@ class BackupRun implements CopyRun {
     const timer = systemClock.every(NOTE_MS, note);
     try {
       for (let attempt = 1; ; attempt++) {
-        const copied = await this.#attempt(isWanted, attempt === CAPTURES_MAX);
+        const copied = await this.#attempt(isWanted, readAmqp, attempt === CAPTURES_MAX);
         if (copied !== undefined) return copied;
       }
     } catch (thrown) {
@@ -135,12 +144,13 @@ class BackupRun implements CopyRun {
   }
 
   /** Returns undefined if the cluster has deleted something that belongs to the capture. The next attempt copies only what is new, so it is much shorter. */
-  async #attempt(isWanted: (topic: string) => boolean, isLast: boolean): Promise<{ topics: TopicBackup[]; captured: Capture } | undefined> {
+  async #attempt(isWanted: (topic: string) => boolean, readAmqp: ReadAmqp, isLast: boolean): Promise<Copied | undefined> {
     try {
       const captured = await capture(this.calls, isWanted);
-      const { topics, outdated } = await this.#copy(captured);
+      const amqp = await readAmqp(captured.topics);
+      const { topics, outdated } = await this.#copy(captured, amqp);
       const [first] = outdated;
-      if (first === undefined) return { topics, captured };
+      if (first === undefined) return { topics, captured, amqp };
       if (!isLast) return undefined;
       const lostJobs = `jobs of ${first.name} were finished and deleted after each of ${CAPTURES_MAX} captures; try again, or pause its queue groups meanwhile`;
       const compacted = `compaction of ${first.name} has overtaken ${CAPTURES_MAX} captures; raise compactionLagMs of the topic`;
@@ -151,7 +161,7 @@ class BackupRun implements CopyRun {
     }
   }
 
-  async #copy({ topics, beganMs }: Capture): Promise<{ topics: TopicBackup[]; outdated: PartitionCopy[] }> {
+  async #copy({ topics, beganMs }: Capture, amqp: CapturedAmqp): Promise<{ topics: TopicBackup[]; outdated: PartitionCopy[] }> {
     const schedules = await this.calls.schedules();
     const total = sumOf(topics, ({ partitions }) => sumOf(partitions, ({ startOffset, endOffset }) => endOffset - startOffset));
     this.#offsets = { done: 0, total };
@@ -166,6 +176,7 @@ class BackupRun implements CopyRun {
         ...{ name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs, queues },
         partitions: (copies[at] ?? []).map((copy, n) => ({ ...(copied.get(copy) as PartitionBackup), kafkaGroups: partitions[n]?.kafkaGroups ?? [] })),
         schedules: schedules.filter(({ topic }) => topic === name).map(scheduleBackup),
+        ...(amqp.queues.has(name) && { amqpQueues: amqp.queues.get(name) }),
       })),
       outdated: copies.flat().filter(({ outdatedBy, lacksJobs }) => lacksJobs || outdatedBy !== undefined),
     };

@@ -53,7 +53,7 @@ export class Destination {
   /** Completes a backup. All its chunks must be written. */
   async commit(manifest: Manifest): Promise<void> {
     const hasHidden = manifest.topics.some(({ partitions }) => partitions.some(({ chain, tail }) => anyHidden(chain.chunks) || anyHidden(tail)));
-    await this.store.put(manifestKey(manifest.id), encodeDocument(manifest, { hasHidden }));
+    await this.store.put(manifestKey(manifest.id), encodeDocument(manifest, { hasHidden, hasAmqp: manifest.amqp !== undefined }));
     await this.store.delete(UNFINISHED);
   }
 

@@ -1,6 +1,8 @@
 /** The content of a manifest, in format 1. docs/backup.md describes it for users. */
 
 import type { AccessRule, Quota } from "../base/access/access.js";
+import type { Packed } from "../base/amqp/packed.js";
+import type { AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec } from "../base/amqp/topology.js";
 import type { Range } from "../base/records/copied-batch.js";
 import type { FinishedJobs, RawQueue, RawSchedule } from "../client/backup/backup-calls.js";
 import type { TopicDescription } from "../client/index.js";
@@ -68,10 +70,29 @@ export interface ScheduleBackup extends Omit<RawSchedule, "topic" | "key" | "val
   readonly headers: readonly { readonly key: string; readonly value: string }[];
 }
 
+export interface AmqpQueueBackup extends Packed<Omit<AmqpQueueSpec, "exclusive" | "autoDelete">> {
+  /** The name of its queue group. A stream has none. */
+  readonly group?: string | undefined;
+  readonly ownsTopic: boolean;
+  /** Those that lead to the queue. */
+  readonly bindings: readonly Packed<BindingSpec>[];
+}
+
+/** The objects of AMQP that belong to no topic. */
+export interface AmqpBackup {
+  readonly vhosts: readonly string[];
+  readonly policies: readonly PolicySpec[];
+  readonly exchanges: readonly Packed<ExchangeSpec>[];
+  /** Those that lead to an exchange. */
+  readonly bindings: readonly Packed<BindingSpec>[];
+}
+
 export interface TopicBackup extends Pick<TopicDescription, "name" | "topicId" | "replicas" | "writeQuorum" | "readQuorum" | "settings" | "createdMs"> {
   readonly partitions: readonly PartitionBackup[];
   readonly queues: readonly QueueBackup[];
   readonly schedules: readonly ScheduleBackup[];
+  /** The stored AMQP queues whose messages are in the topic. Only in format 3. */
+  readonly amqpQueues?: readonly AmqpQueueBackup[] | undefined;
 }
 
 export interface AccessBackup {
@@ -90,6 +111,8 @@ export interface Manifest {
   readonly topics: readonly TopicBackup[];
   /** Absent in a backup of chosen topics. */
   readonly access?: AccessBackup | undefined;
+  /** Present exactly in format 3. */
+  readonly amqp?: AmqpBackup | undefined;
 }
 
 /** The chains of partitions, by `chainName`. */

@@ -1,8 +1,10 @@
 /** Decides what a restore does, and finds what would stop it, without changing anything. */
 
 import { sumOf } from "../base/algorithms/sum-of.js";
+import { settingsForCopy } from "../base/amqp/copy-settings.js";
+import { keyOfName } from "../base/amqp/descriptions.js";
 import { QuireError } from "../base/errors.js";
-import { FILTERS_LEVEL, KAFKA_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
+import { AMQP_LEVEL, FILTERS_LEVEL, KAFKA_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
 import { checkTopicName } from "../base/names.js";
 import { RESTORE_ORIGIN_PREFIX } from "../base/records/copied-batch.js";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../client/index.js";
@@ -13,6 +15,7 @@ import { kafkaGroupsOf, kafkaGroupText } from "./kafka-offsets.js";
 import { type AccessBackup, chainName, chunkKey } from "./manifest.js";
 import { Milestone } from "./milestones.js";
 import { namePatterns } from "./name-patterns.js";
+import { type AmqpPlan, planAmqp } from "./restore-amqp.js";
 import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";
 
 export interface RestoreChoices {
@@ -21,7 +24,7 @@ export interface RestoreChoices {
   /** New names, by the names in the backup. */
   readonly renames: ReadonlyMap<string, string>;
   readonly replicasMax: number | undefined;
-  /** Whether to restore consumer groups, including Kafka's, queue groups and schedules. */
+  /** Whether to restore consumer groups, including Kafka's, queue groups, schedules and the objects of AMQP. */
   readonly groups: boolean;
   /** Whether to restore users, rules and quotas, which a restore of chosen topics never does. */
   readonly access: boolean;
@@ -47,6 +50,7 @@ export interface RestorePlan {
   /** Whether groups and schedules were chosen. */
   readonly groups: boolean;
   readonly access: AccessBackup | undefined;
+  readonly amqp?: AmqpPlan;
 }
 
 interface Inspected extends Pick<PlannedTopic, "action" | "milestones"> {
@@ -72,7 +76,9 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   await forEachLimited(sources.entries(), CALLS_AT_ONCE, async ([at, chosen]) => {
     const name = choices.renames.get(chosen.name) ?? chosen.name;
     const origin = RESTORE_ORIGIN_PREFIX + sha256(Buffer.from(`${chosen.topicId} ${point.backup} ${point.laterBackup} ${point.timeMs}`)).slice(0, 32);
-    const options = topicOptions(chosen, choices.replicasMax);
+    const isOrdinary = !choices.groups || name !== chosen.name;
+    const amqpQueue = isOrdinary ? chosen.amqpQueues?.find(({ ownsTopic }) => ownsTopic) : undefined;
+    const options = topicOptions({ ...chosen, settings: settingsForCopy({ ...chosen, amqpQueue }) }, choices.replicasMax);
     const found = existing.get(name);
     if (found === undefined) await checkCreation(quire, name, options);
     const { action, ends, milestones } = found === undefined ? MISSING : await inspect(quire, found, chosen, origin);
@@ -89,7 +95,21 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   await checkHiddenJobs(quire, topics);
   await checkFilters(quire, topics);
   const needsAccess = choices.access && choices.topics.length === 0 && !topics.some(({ milestones }) => milestones.includes(Milestone.access));
-  return { point, topics, groups: choices.groups, access: needsAccess ? point.access : undefined };
+  const amqp = await amqpToRestore(quire, point, topics, choices);
+  return { point, topics, groups: choices.groups, access: needsAccess ? point.access : undefined, ...(amqp && { amqp }) };
+}
+
+/** A renamed topic becomes an ordinary one, because the queue may still be in use with the original. */
+async function amqpToRestore(quire: Quire, { amqp }: RestorePoint, topics: readonly PlannedTopic[], choices: RestoreChoices): Promise<AmqpPlan | undefined> {
+  const isWhole = choices.topics.length === 0;
+  const isDone = ({ milestones }: PlannedTopic): boolean => milestones.includes(Milestone.groups);
+  if (amqp === undefined || !choices.groups || (topics.length > 0 && topics.every(isDone))) return undefined;
+  const all = topics.flatMap(({ name: topic, source }) => (topic === source.name ? (source.amqpQueues ?? []).map((queue) => ({ ...queue, topic })) : []));
+  // Between two backups, a queue may have been deleted, and declared again with another topic.
+  const queues = [...new Map(all.map((queue) => [keyOfName(queue), queue])).values()];
+  if (!isWhole && queues.length === 0) return undefined;
+  await checkLevel(quire, AMQP_LEVEL, "the backup has objects of AMQP, which need");
+  return await planAmqp(quire, amqp, queues, isWhole && !topics.some(isDone));
 }
 
 function chooseTopics({ topics }: RestorePoint, { topics: wanted, renames }: RestoreChoices): TopicPoint[] {
@@ -111,6 +131,7 @@ function chooseTopics({ topics }: RestorePoint, { topics: wanted, renames }: Res
 const withoutGroups = (topic: TopicPoint): TopicPoint => ({
   ...topic,
   queues: [],
+  amqpQueues: [],
   schedules: [],
   partitions: topic.partitions.map((partition) => ({ ...partition, groups: [], kafkaGroups: [] })),
 });
@@ -159,6 +180,8 @@ async function inspect(quire: Quire, found: TopicDescription, source: TopicPoint
     if (partition === 0) milestones = origins.slice(1);
     ends[partition] = latest;
   }
+  // Its clients would mix new messages with the restored ones, and its limits would apply to half of them.
+  if (!isBegun && found.amqpQueue !== undefined) refuse(`belongs to the AMQP queue ${found.amqpQueue.name} in ${found.amqpQueue.vhost}`);
   if (found.partitions !== source.partitions.length) refuse(`has ${found.partitions} partitions instead of ${source.partitions.length}`);
   return { action: isBegun ? "continue" : "fill", ends, milestones };
 }

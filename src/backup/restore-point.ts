@@ -4,6 +4,7 @@ import type { StoredBatch } from "../client/backup/chunk-codec.js";
 import type { Destination } from "./destination.js";
 import {
   type AccessBackup,
+  type AmqpBackup,
   type Chunk,
   chainName,
   chunkKey,
@@ -13,6 +14,7 @@ import {
   type TopicBackup,
   timeOf,
 } from "./manifest.js";
+import { amqpBetween } from "./restore-amqp.js";
 
 export interface PointChunk extends Chunk {
   /** If set, the batches from this offset on come from later chunks. */
@@ -38,6 +40,7 @@ export interface RestorePoint {
   readonly clusterId: string;
   readonly topics: readonly TopicPoint[];
   readonly access: AccessBackup | undefined;
+  readonly amqp?: AmqpBackup;
   /** For each producer id, the first epoch whose transaction has a batch after `timeMs`. A producer has one transaction at a time. */
   readonly lateEpochs: ReadonlyMap<number, number>;
 }
@@ -48,9 +51,9 @@ const isIn = (ranges: readonly Range[], offset: number): boolean => ranges.some(
 export const belongsTo = (point: RestorePoint, { endOffset, omitted }: PartitionPoint, { batch, producerId, epoch }: StoredBatch): boolean =>
   batch.baseOffset < endOffset && !isIn(omitted, batch.baseOffset) && epoch < (point.lateEpochs.get(producerId) ?? Number.POSITIVE_INFINITY);
 
-export function pointOf({ id, timeMs, clusterId, topics, access }: Manifest): RestorePoint {
+export function pointOf({ id, timeMs, clusterId, topics, access, amqp }: Manifest): RestorePoint {
   const points = topics.map((topic) => ({ ...topic, partitions: topic.partitions.map(wholePartition) }));
-  return { backup: id, laterBackup: undefined, timeMs, clusterId, topics: points, access, lateEpochs: new Map() };
+  return { backup: id, laterBackup: undefined, timeMs, clusterId, topics: points, access, ...(amqp && { amqp }), lateEpochs: new Map() };
 }
 
 const wholePartition = ({ chain, tail, open, ...rest }: PartitionBackup): PartitionPoint => ({ ...rest, chunks: [...chain.chunks, ...tail], omitted: open });
@@ -76,6 +79,11 @@ export async function pointAt(destination: Destination, timeMs: number): Promise
     if (before !== undefined || topic.createdMs <= timeMs) topics.set(topic.name, topicAt(before, topic, partitions));
   }
   const { lateEpochs } = scan;
+  const amqp = amqpBetween(
+    earlier?.amqp,
+    later.amqp,
+    [...topics.values()].flatMap(({ amqpQueues = [] }) => amqpQueues),
+  );
   return {
     backup: earlierId,
     laterBackup: laterId,
@@ -83,6 +91,7 @@ export async function pointAt(destination: Destination, timeMs: number): Promise
     clusterId: later.clusterId,
     topics: [...topics.values()],
     access: (earlier ?? later).access,
+    ...(amqp && { amqp }),
     lateEpochs,
   };
 }

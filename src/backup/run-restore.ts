@@ -13,6 +13,7 @@ import { chainName, type QueueBackup } from "./manifest.js";
 import { addMilestone, Milestone } from "./milestones.js";
 import { restorableJobs } from "./restorable-jobs.js";
 import { restoreAccess } from "./restore-access.js";
+import { restoreAmqp } from "./restore-amqp.js";
 import { type RestoreRun, restorePartition } from "./restore-partition.js";
 import { consumerGroupsOf, type PlannedTopic, type RestorePlan } from "./restore-plan.js";
 
@@ -46,6 +47,7 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
   }
   for (const topic of topics) await topic.setOffsets(signal);
   await restoreKafkaOffsets(calls, plan.topics, signal);
+  if (plan.amqp !== undefined) await restoreAmqp(quire, plan.amqp, signal);
   const schedules = plan.topics.some(({ source }) => source.schedules.length > 0) ? await calls.schedules() : [];
   for (const topic of topics) {
     await topic.addSchedules(schedules, signal);
@@ -155,6 +157,7 @@ class TopicRestore {
     const { name: topic, source } = this.planned;
     signal.throwIfAborted();
     for (const { group } of source.queues.filter(({ settings }) => settings.paused !== true)) {
+      if (this.#plan.amqp?.paused.some((held) => held.topic === topic && held.group === group)) continue;
       const queue = this.#quire.topic(topic).queue(group);
       if (this.planned.action !== "continue" || (await queue.describe({ signal })).totals.done === 0) await queue.resume({ signal });
     }

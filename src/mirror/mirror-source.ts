@@ -8,7 +8,7 @@ import type { QueueDescription, TopicDescription } from "../client/index.js";
 
 export interface SourceTopic
   extends Pick<TopicDescription, "name" | "topicId" | "partitions" | "replicas" | "settings" | "createdMs">,
-    Partial<Pick<TopicDescription, "writeQuorum" | "readQuorum">> {
+    Partial<Pick<TopicDescription, "writeQuorum" | "readQuorum" | "amqpQueue">> {
   /** Why the description is not complete. A copy with other settings could delete records that the source keeps. */
   readonly error?: QuireError;
 }

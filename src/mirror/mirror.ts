@@ -1,7 +1,8 @@
 import { Slots } from "../base/algorithms/slots.js";
 import { QuireError } from "../base/errors.js";
+import { shown } from "../base/shown.js";
 import { pause } from "../base/waiting.js";
-import type { QueueDescription, TopicDescription } from "../client/index.js";
+import type { AmqpName, QueueDescription, TopicDescription } from "../client/index.js";
 import { FinishedJobsReader } from "./finished-jobs.js";
 import { GroupMirror } from "./group-mirror.js";
 import { at, attempt, type MirrorContext, sideError } from "./mirror-context.js";
@@ -16,6 +17,15 @@ const TASKS_MAX = 8;
 const CAUGHT_UP_CHECK_MS = 50;
 /** The age below which an empty topic may be a copy that its mirror has not marked yet. */
 const UNMARKED_MS_MAX = 30_000;
+
+const AMQP_SOURCE = "belongs to an AMQP queue, and is copied as an ordinary topic, without the queue's arguments and bindings; see docs/mirror.md";
+
+/** The queue would expire, drop and dead-letter the copied messages a second time. */
+const belongsToAmqpQueue = (topic: string, { vhost, name }: AmqpName): QuireError =>
+  new QuireError(
+    "NOT_A_COPY",
+    `${topic} in the target belongs to the AMQP queue ${shown(name)} in ${shown(vhost)}. After a failover, stop this mirror; otherwise delete that queue, or use --prefix`,
+  );
 
 export type MirrorOptions = Omit<MirrorContext, "finishedInTarget" | "ranges" | "tasks" | "copied">;
 
@@ -127,6 +137,11 @@ export class Mirror {
     const copyName = choice.prefix + source.name;
     let copy = round.byName.get(copyName);
     let mirror = this.topics.get(source.name);
+    if (copy?.amqpQueue !== undefined) {
+      if (mirror !== undefined) this.#drop(mirror);
+      throw belongsToAmqpQueue(copyName, copy.amqpQueue);
+    }
+    if (source.amqpQueue !== undefined) this.context.findings.notice(source.name, AMQP_SOURCE);
     if (mirror === undefined || copy === undefined || mirror.source.topicId !== source.topicId || mirror.copy.topicId !== copy.topicId) {
       if (mirror !== undefined) this.#drop(mirror);
       const origins = await this.#originsOf(source, round);

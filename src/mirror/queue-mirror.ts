@@ -57,6 +57,10 @@ async function mirrorTopic(
   let refusal: QuireError | undefined;
   for (const original of groups) {
     const copy = copies.find(({ group }) => group === original.group);
+    if (copy?.amqpQueue !== undefined) {
+      context.findings.notice(nameOf(original), "serves an AMQP queue in the target, so it is not copied");
+      continue;
+    }
     if (copy !== undefined && copy.workers.length > 0) {
       context.findings.notice(nameOf(original), "has workers in the target, so it is not copied");
       continue;

@@ -1,3 +1,4 @@
+import { settingsForCopy } from "../base/amqp/copy-settings.js";
 import type { Quire } from "../client/index.js";
 import { FinishedJobsReader } from "./finished-jobs.js";
 import type { MirrorSource } from "./mirror-source.js";
@@ -8,7 +9,7 @@ export function quireSource({ source, target }: Record<"source" | "target", Quir
   const jobs = new FinishedJobsReader(source);
   return {
     clusterId: source.clusterId,
-    topics: async (isChosen) => (await source.topics()).filter(({ name }) => isChosen(name)),
+    topics: async (isChosen) => (await source.topics()).filter(({ name }) => isChosen(name)).map((topic) => ({ ...topic, settings: settingsForCopy(topic) })),
     read: (at, offset, options) => copier.read(at, offset, options),
     endOffsets: (topic) => source.topic(topic).offsets("latest"),
     queues: (topic) => source.queues(topic === undefined ? {} : { topic }),

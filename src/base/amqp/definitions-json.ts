@@ -1,5 +1,5 @@
 /** Writes objects in the JSON of RabbitMQ's definitions. Its management API has the same fields. */
-import { type AmqpKind, type AmqpQueuePlace, type AmqpSpecs, isBuiltIn } from "./descriptions.js";
+import { type AmqpKind, type AmqpQueuePlace, type AmqpSpecs, isBuiltIn, keyOfName } from "./descriptions.js";
 import { jsonOfTable } from "./table-json.js";
 import type { AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec } from "./topology.js";
 
@@ -30,16 +30,9 @@ export type ObjectLists<Queue = AmqpQueueSpec> = { readonly [Kind in Exclude<Amq
 /** Leaves out the built-in exchanges, and the temporary queues with their bindings. */
 export function lastingObjects<Queue extends AmqpQueueSpec & Pick<AmqpQueuePlace, "kind">>(lists: ObjectLists<Queue>): ObjectLists<Queue> {
   const queue = lists.queue.filter(({ kind }) => kind !== "temporary");
-  return { ...lists, queue, exchange: lists.exchange.filter((each) => !isBuiltIn(each)), binding: bindingsTo(queue, lists.binding) };
-}
-
-/** Returns the bindings whose destination is an exchange or one of the queues. */
-export function bindingsTo<Binding extends Omit<BindingSpec, "arguments">>(
-  queues: readonly Pick<AmqpQueueSpec, "vhost" | "name">[],
-  bindings: readonly Binding[],
-): Binding[] {
-  const names = new Set(queues.map(({ vhost, name }) => JSON.stringify([vhost, name])));
-  return bindings.filter(({ vhost, destination, destinationType }) => destinationType === "exchange" || names.has(JSON.stringify([vhost, destination])));
+  const names = new Set(queue.map(keyOfName));
+  const binding = lists.binding.filter(({ vhost, destination: name, destinationType }) => destinationType === "exchange" || names.has(keyOfName({ vhost, name })));
+  return { ...lists, queue, binding, exchange: lists.exchange.filter((each) => !isBuiltIn(each)) };
 }
 
 /** The objects in the definitions of one virtual host do not name it, so that they can be imported into another one. */

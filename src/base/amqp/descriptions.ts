@@ -60,6 +60,9 @@ export function bindingName({ source, destination, destinationType, routingKey, 
   return table.length === 0 ? name : `${name} and ${sortedJson(jsonOfTable(table))}`;
 }
 
+/** Identifies an object among those of its kind. */
+export const keyOfName = ({ vhost, name }: AmqpName): string => JSON.stringify([vhost, name]);
+
 export function compareNames(a: AmqpName, b: AmqpName): number {
   if (a.vhost !== b.vhost) return a.vhost < b.vhost ? -1 : 1;
   return a.name === b.name ? 0 : a.name < b.name ? -1 : 1;

@@ -1,14 +1,16 @@
 /** The plan of a restore, for programs and for people. */
 
 import { kafkaGroupsOf } from "../../backup/kafka-offsets.js";
+import type { AmqpPlan } from "../../backup/restore-amqp.js";
 import { consumerGroupsOf, type RestorePlan } from "../../backup/restore-plan.js";
 import type { RestorePoint } from "../../backup/restore-point.js";
 import { sumOf } from "../../base/algorithms/sum-of.js";
+import { printable } from "../../base/text/fit-text.js";
 import { formatBytes } from "../../base/text/format.js";
 import { paragraph, plural, table } from "../output/print.js";
 import { timeText } from "./summary.js";
 
-export const planFacts = ({ point, topics, access }: RestorePlan) => ({
+export const planFacts = ({ point, topics, access, amqp }: RestorePlan) => ({
   backup: point.backup ?? null,
   laterBackup: point.laterBackup ?? null,
   timeMs: point.timeMs,
@@ -27,11 +29,30 @@ export const planFacts = ({ point, topics, access }: RestorePlan) => ({
   users: access?.users.length ?? 0,
   rules: access?.rules.length ?? 0,
   quotas: access?.quotas.length ?? 0,
+  ...(amqp && { amqp: amqpFacts(amqp) }),
 });
+
+const amqpFacts = ({ vhosts, policies, exchanges, queues, bindings, paused }: AmqpPlan) => ({
+  vhosts: vhosts.length,
+  policies: policies.length,
+  exchanges: exchanges.length,
+  queues: queues.length,
+  bindings: bindings.length + sumOf(queues, (queue) => queue.bindings.length),
+  paused: paused.map(({ vhost, name, topic, group }) => ({ vhost, name, topic, group })),
+});
+
+function amqpLines({ vhosts, policies, exchanges, queues, bindings, paused }: ReturnType<typeof amqpFacts>): string[] {
+  const others = [plural(vhosts, "virtual host"), plural(policies, "policy", "policies"), plural(exchanges, "exchange"), plural(queues, "queue")];
+  const held = paused.map(
+    ({ name, topic, group }) =>
+      `AMQP queue ${printable(name)} stays paused, because its dead-letter exchange is missing. When that has its queues, run: quire queue resume ${group} --topic ${topic}`,
+  );
+  return [`Of AMQP: ${others.join(", ")} and ${plural(bindings, "binding")}.`, ...held];
+}
 
 /** @param wantedMs the time that the user has asked for */
 export function planText(plan: RestorePlan, wantedMs: number | undefined): string {
-  const { topics, users, rules, quotas } = planFacts(plan);
+  const { topics, users, rules, quotas, amqp } = planFacts(plan);
   const rows = topics.map(({ name, from, action, partitions, replicas, bytes, consumerGroups, kafkaGroups, queueGroups, schedules }) => [
     name === from ? name : `${name} (was ${from})`,
     ...[action, partitions, replicas, consumerGroups.length + kafkaGroups.length, queueGroups.length, schedules.length, formatBytes(bytes)],
@@ -41,6 +62,7 @@ export function planText(plan: RestorePlan, wantedMs: number | undefined): strin
     paragraph(pointText(plan.point, wantedMs)),
     table(["TOPIC", "ACTION", "PARTITIONS", "REPLICAS", "GROUPS", "QUEUES", "SCHEDULES", "TO COPY"], rows),
     `${plural(topics.length, "topic")} and ${formatBytes(sumOf(topics, ({ bytes }) => bytes))} to copy${access}.`,
+    ...(amqp === undefined ? [] : amqpLines(amqp)),
     ...(plan.topics.some(({ milestones }) => milestones.length > 0) ? ["The groups, schedules and users that an earlier run has completed are left out."] : []),
   ].join("\n\n");
 }

@@ -41,7 +41,7 @@
  * login and logout. All requests but the first three get 401 if their session has ended, or if they have none and `auth.mode` is required.
  */
 import type { AccessRule } from "../../base/access/access.js";
-import type { ClusterStatistics, JobDescription, PartitionStatistics, ScheduleDescription, TopicDescription } from "../../client/index.js";
+import type { AmqpObjects, ClusterStatistics, JobDescription, PartitionStatistics, ScheduleDescription, TopicDescription } from "../../client/index.js";
 import type { ConsoleSecurity } from "../console-security.js";
 import type { PlaygroundAction, PlaygroundBroker } from "../playground.js";
 

@@ -5,12 +5,14 @@ import { amqpQueueNotFound, exchangeNotFound, vhostNotFound } from "../../../bas
 import type { FileEntry } from "../../../base/amqp/definitions-file.js";
 import { bindingName, isBuiltIn, sortedJson } from "../../../base/amqp/descriptions.js";
 import { checkExchangeSpec, checkSameExchange } from "../../../base/amqp/exchange-rules.js";
-import { POLICY_KEYS } from "../../../base/amqp/policy-definition.js";
+import { checkPolicyDefinition, POLICY_KEYS } from "../../../base/amqp/policy-definition.js";
 import { checkQueueSpec, checkSameQueue } from "../../../base/amqp/queue-rules.js";
 import { tableOfJson } from "../../../base/amqp/table-json.js";
 import { type AmqpName, type BindingSpec, EXCHANGE_TYPES, type PolicySpec } from "../../../base/amqp/topology.js";
 import { QuireError } from "../../../base/errors.js";
 import { shown } from "../../../base/shown.js";
+import { checkPolicyPattern } from "../../../cluster/metadata/amqp/policy-table.js";
+import { RESERVED_PREFIX } from "../topology/requests.js";
 import type { TopologyCall } from "../topology-port.js";
 import { checkNames } from "./change-objects.js";
 import { type Decision, EXISTS, type Importing, joined, type Step, skipped } from "./import-step.js";
@@ -45,7 +47,8 @@ async function decidePolicy(importing: Importing, { "apply-to": applyTo, ...rest
   const present = view.amqp.policy(spec);
   if (present === undefined) {
     checkNames({ kind: "policy", spec });
-    checkPolicy(spec);
+    checkPolicyDefinition(spec);
+    checkPolicyPattern(spec);
     return { ...(await creation(importing, [onVhost("alter", spec.vhost)], (by) => amqp.topology.setPolicy(spec, by))), reason };
   }
   const other = (["pattern", "applyTo", "priority", "definition"] as const).find((field) => sortedJson(present[field]) !== sortedJson(spec[field]));
@@ -82,7 +85,7 @@ async function decideQueue(importing: Importing, entry: FileEntry<"queues">, typ
   const { topology } = importing.routing.amqp;
   const { vhost, name, durable } = entry;
   checkVhost(importing, entry);
-  if (entry.auto_delete || isBuiltIn(entry)) return skipped("an auto-delete or server-named queue is temporary in Quire; its client declares it again");
+  if (entry.auto_delete || name.startsWith(RESERVED_PREFIX)) return skipped("an auto-delete or server-named queue is temporary in Quire; its client declares it again");
   const { "x-queue-type": named, ...others } = entry.arguments;
   const chosen = named === undefined || named === "undefined" ? type : named;
   const table = tableOfJson(chosen === "classic" && named !== chosen ? others : { ...others, "x-queue-type": chosen });
