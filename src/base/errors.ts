@@ -142,6 +142,8 @@ export const REASONS = {
   CONNECTION_NOT_FOUND: row("NOT_FOUND", "never", "id"),
   VHOST_NOT_FOUND: row("NOT_FOUND", "never", "vhost"),
   EXCHANGE_NOT_FOUND: row("NOT_FOUND", "never", "vhost name"),
+  POLICY_NOT_FOUND: row("NOT_FOUND", "never", "vhost name"),
+  BINDING_NOT_FOUND: row("NOT_FOUND", "never", "vhost"),
   QUEUE_NOT_FOUND: row("NOT_FOUND", "never", "vhost name"),
   USER_NOT_FOUND: row("NOT_FOUND", "never", "user"),
   TOKEN_NOT_FOUND: row("NOT_FOUND", "never", "user id"),

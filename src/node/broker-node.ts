@@ -19,6 +19,7 @@ import type { LogSettings } from "../storage/log.js";
 import { advertisedBy } from "./addresses.js";
 import { announceDiskRoom } from "./announce-disk-room.js";
 import { BackgroundJobs } from "./background-jobs.js";
+import { addAmqpMetrics } from "./amqp-metrics.js";
 import type { BrokerContext } from "./broker-context.js";
 import { addBrokerGauges } from "./broker-gauges.js";
 import { createClientGuards } from "./create-client-guards.js";
@@ -79,6 +80,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   addPartitionGauges(metrics, { view, replicas });
   addMoveGauges(metrics, view, controlPlane.controller);
   addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });
+  addAmqpMetrics(metrics, routing, () => statistics.own.latest()?.queues ?? []);
   addBrokerGauges(context, { view, replicas, network, dataPlane, clientServer });
   return {
     metadata,

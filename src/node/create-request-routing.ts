@@ -46,6 +46,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics 
       operationsAdmin: controlPlane.controller,
       clock,
       time: disk.time,
+      administrators: config.auth.administrators,
       relay: { pipeTo: (broker) => dialledPipe(parts.relayStreams, broker), electionTimeoutMs: config.timing.electionTimeoutMs },
       random,
       brokerMetrics: metrics,

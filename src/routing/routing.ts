@@ -40,6 +40,8 @@ export interface LocalBroker {
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly random: Random;
+  /** The users of `auth.administrators`. */
+  readonly administrators?: readonly string[];
   readonly brokerMetrics?: Metrics;
   /** Connects the temporary queues of AMQP with other brokers. */
   readonly relay?: RelayOptions | undefined;
@@ -96,6 +98,7 @@ export function createRouting(
     clock,
     time,
     random,
+    administrators: broker.administrators ?? [],
     brokerMetrics: broker.brokerMetrics ?? noOpMetrics,
     feeds: new Feeds({ view, dataPlane, clock, random, remoteReads }),
     topicLookup,

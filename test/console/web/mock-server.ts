@@ -27,6 +27,8 @@ export interface MockOptions {
   /** Default: the cluster has feature level 3. */
   readonly transactions?: TransactionList;
   readonly connections?: ConnectionPage;
+  /** The objects of AMQP by their kind. */
+  readonly amqp?: Readonly<Record<string, readonly object[]>>;
 }
 
 export interface MockServer {
@@ -63,6 +65,10 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
       return search(cluster, url.searchParams, response, options.endlessSearch ?? false);
     }
     if (path[0] === "transactions") return listTransactions(response, options);
+    if (path[0] === "amqp") {
+      const items = options.amqp?.[url.searchParams.get("kind") ?? "vhost"] ?? [];
+      return json(response, path.length === 1 ? { vhosts: items } : { items, total: items.length });
+    }
     if (path[0] === "connections") return json(response, options.connections);
     const answer = readQueues(path, url.searchParams, now()) ?? read(cluster, path, url.searchParams, options);
     if (answer === undefined) json(response, { reason: "NOT_FOUND", message: `${path.at(-1)} does not exist; look into the list` }, 404);

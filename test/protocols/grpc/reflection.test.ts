@@ -5,6 +5,7 @@ import { promisify } from "node:util";
 import { status } from "@grpc/grpc-js";
 import {
   adminService,
+  amqpService,
   backupService,
   clusterService,
   connectionService,
@@ -31,6 +32,7 @@ const services = [
   statisticsService,
   transactionService,
   securityService,
+  amqpService,
   connectionService,
   operationsService,
   copyService,

@@ -35,7 +35,7 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
   const { name, password, password_hash: given } = user;
   if (name === "guest") return skipped("RabbitMQ admits guest only from its own machine, and Quire would admit it from anywhere; create another user");
   if (!isStoredName(name)) return skipped(`the name of a user has 1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @; create it under another name`);
-  if (routing.administrators.includes(name)) return skipped("auth.administrators has this name, so the user could do everything; create it with quire user create");
+  if (routing.administrators?.includes(name)) return skipped("auth.administrators has this name, so the user could do everything; create it with quire user create");
   const limits = Object.keys(user.limits).length > 0 && "its limits do not carry over: use quire quota set";
   if (routing.view.access.user(name) !== undefined) return { outcome: "exists", reason: joined("its password is left unchanged", limits) };
   const hash = given !== "" ? readSaltedHash(given, user.hashing_algorithm) : password === "" ? undefined : saltedHashOf(password);
