@@ -8,6 +8,7 @@ import { filesIn, keepOnly, write } from "./files.mjs";
 
 const PUBLIC_FILES = [
   "admin",
+  "amqp",
   "backup",
   "cluster",
   "connection",

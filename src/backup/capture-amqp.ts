@@ -15,7 +15,6 @@ export interface CapturedAmqp {
   readonly warnings: readonly string[];
 }
 
-
 /** @param isWhole false for a backup of chosen topics, which has only the virtual hosts of their queues */
 export async function captureAmqp(quire: Quire, topics: readonly CapturedTopic[], isWhole: boolean): Promise<CapturedAmqp> {
   if ((await quire.backupCalls()).featureLevel < AMQP_LEVEL) return { objects: undefined, queues: new Map(), warnings: [] };
@@ -46,7 +45,9 @@ export async function captureAmqp(quire: Quire, topics: readonly CapturedTopic[]
     bindings: (bindings.get("") ?? []).filter(isChosen).map(pack),
   };
   // The protocol of the backup carries only UTF-8.
-  if (JSON.stringify([objects, [...queues.values()]]).includes("\uFFFD")) warnings.push("an AMQP name or routing key may not be UTF-8, and is then saved with changes");
-  const isEmpty = queues.size + objects.policies.length + objects.exchanges.length + objects.bindings.length === 0 && objects.vhosts.every((name) => name === "/");
+  if (JSON.stringify([objects, [...queues.values()]]).includes("\uFFFD"))
+    warnings.push("an AMQP name or routing key may not be UTF-8, and is then saved with changes");
+  const isEmpty =
+    queues.size + objects.policies.length + objects.exchanges.length + objects.bindings.length === 0 && objects.vhosts.every((name) => name === "/");
   return { objects: isEmpty ? undefined : objects, queues, warnings };
 }

@@ -13,7 +13,10 @@ export const sha256 = (bytes: Uint8Array): string => createHash("sha256").update
 /** @throws QuireError UNSUPPORTED if the content is longer than a string can be */
 export function encodeDocument(content: object, { hasHidden = false, hasAmqp = false } = {}): Buffer {
   const line = lineOf(content);
-  return Buffer.concat([Buffer.from(`${JSON.stringify({ format: hasAmqp ? AMQP_FORMAT : hasHidden ? HIDDEN_FORMAT : FORMAT, sha256: sha256(line) })}\n`), line]);
+  return Buffer.concat([
+    Buffer.from(`${JSON.stringify({ format: hasAmqp ? AMQP_FORMAT : hasHidden ? HIDDEN_FORMAT : FORMAT, sha256: sha256(line) })}\n`),
+    line,
+  ]);
 }
 
 /** @param name names the file in errors @throws QuireError BACKUP_DAMAGED; UNSUPPORTED for the format of a newer release */

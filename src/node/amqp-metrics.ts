@@ -29,9 +29,13 @@ export function addAmqpMetrics(metrics: Metrics, { view, amqp }: Routing, measur
     for (const [kind, count] of Object.entries(counts)) each(count, { kind });
   });
   const led = () =>
-    measured().flatMap(({ info: { amqp: queue }, report }) => (queue && report.partitions > 0 ? { labels: { vhost: queue.vhost, queue: queue.name }, report } : []));
+    measured().flatMap(({ info: { amqp: queue }, report }) =>
+      queue && report.partitions > 0 ? { labels: { vhost: queue.vhost, queue: queue.name }, report } : [],
+    );
   metrics.gauge("quire_amqp_queue_messages", (each) => {
-    const series = led().flatMap(({ labels, report }) => Object.entries(STATES).map(([state, read]) => ({ labels: { ...labels, state }, count: read(report) })));
+    const series = led().flatMap(({ labels, report }) =>
+      Object.entries(STATES).map(([state, read]) => ({ labels: { ...labels, state }, count: read(report) })),
+    );
     for (const { labels, count } of series.sort((a, b) => b.count - a.count)) each(count, labels);
   });
   metrics.gauge("quire_amqp_queue_consumers", (each) => {

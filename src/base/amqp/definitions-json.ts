@@ -31,7 +31,9 @@ export type ObjectLists<Queue = AmqpQueueSpec> = { readonly [Kind in Exclude<Amq
 export function lastingObjects<Queue extends AmqpQueueSpec & Pick<AmqpQueuePlace, "kind">>(lists: ObjectLists<Queue>): ObjectLists<Queue> {
   const queue = lists.queue.filter(({ kind }) => kind !== "temporary");
   const names = new Set(queue.map(keyOfName));
-  const binding = lists.binding.filter(({ vhost, destination: name, destinationType }) => destinationType === "exchange" || names.has(keyOfName({ vhost, name })));
+  const binding = lists.binding.filter(
+    ({ vhost, destination: name, destinationType }) => destinationType === "exchange" || names.has(keyOfName({ vhost, name })),
+  );
   return { ...lists, queue, binding, exchange: lists.exchange.filter((each) => !isBuiltIn(each)) };
 }
 

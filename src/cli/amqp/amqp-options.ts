@@ -8,7 +8,12 @@ export const anyVhostOption = { vhost: { type: "string", requiresArg: true, desc
 export const nameArgument = (thing: string) => ({ name: { type: "string", demandOption: true, describe: `Name of the ${thing}` } }) as const;
 
 export const pairsOption = (describe: string) =>
-  ({ type: "string", array: true, nargs: 1, describe: `${describe}, as NAME=VALUE; can be given several times. A value that is valid JSON is read as JSON` }) as const;
+  ({
+    type: "string",
+    array: true,
+    nargs: 1,
+    describe: `${describe}, as NAME=VALUE; can be given several times. A value that is valid JSON is read as JSON`,
+  }) as const;
 
 /** These take a text, even if it looks like a number. */
 const TEXT_VALUES = /^(x-)?(dead-letter-exchange|dead-letter-routing-key|alternate-exchange|quire-topic)$/;

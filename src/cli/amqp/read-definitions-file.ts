@@ -9,7 +9,6 @@ const EXPORT = "export the definitions with: rabbitmqctl export_definitions defi
 
 /** Reads JSON in any Unicode encoding, because PowerShell redirects output as UTF-16. @throws QuireError INVALID_FIELD */
 export async function readDefinitionsFile(path: string): Promise<unknown> {
-
   const bytes = await readBytes(path);
   const decoder = decoderOf(markedUnicode(bytes) ?? unmarkedUnicode(bytes));
   const text = (decoder.write(bytes) + decoder.end()).replace(/^\uFEFF/, "");
@@ -24,7 +23,11 @@ export async function readDefinitionsFile(path: string): Promise<unknown> {
     // The parser's message may quote a password.
     const position = /at position (\d+)/.exec((thrown as Error).message)?.[1];
     const isCut = Number(position ?? 0) >= text.trimEnd().length || /end of JSON/.test((thrown as Error).message);
-    return refuse(isCut ? `${path} ends too early; ${EXPORT}` : `${path} is not valid JSON${position ? ` in line ${lineAt(text, Number(position))}` : ""}; correct it, or ${EXPORT}`);
+    return refuse(
+      isCut
+        ? `${path} ends too early; ${EXPORT}`
+        : `${path} is not valid JSON${position ? ` in line ${lineAt(text, Number(position))}` : ""}; correct it, or ${EXPORT}`,
+    );
   }
 }
 

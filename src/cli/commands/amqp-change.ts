@@ -69,7 +69,9 @@ const policySet = command({
     ...vhostOption,
     ...common,
   },
-  examples: [["$0 amqp policy set cap --pattern ^orders --set max-length=10000 --set overflow=reject-publish", "if a queue has its own limit, the lower applies"]],
+  examples: [
+    ["$0 amqp policy set cap --pattern ^orders --set max-length=10000 --set overflow=reject-publish", "if a queue has its own limit, the lower applies"],
+  ],
   run({ vhost, name, pattern, priority, ...args }) {
     const policy = { vhost, name, pattern, applyTo: args["apply-to"], priority, definition: parsePairs("set", args.set) };
     // A misspelt limit must not pass for one that is in force.
@@ -86,7 +88,11 @@ const policyDelete = command({
   options: { ...vhostOption, ...common },
   examples: [["$0 amqp policy delete cap", "the next matching policy then applies"]],
   run: ({ vhost, name, ...args }) =>
-    change(args, { facts: { vhost, deleted: name }, run: async (amqp) => void (await amqp.delete("policy", { vhost, name })), done: () => `Policy ${name} is deleted.` }),
+    change(args, {
+      facts: { vhost, deleted: name },
+      run: async (amqp) => void (await amqp.delete("policy", { vhost, name })),
+      done: () => `Policy ${name} is deleted.`,
+    }),
 });
 
 const exchangeCreate = command({
@@ -104,7 +110,15 @@ const exchangeCreate = command({
   },
   examples: [["$0 amqp exchange create events --type topic --argument alternate-exchange=lost", "unroutable messages go to the exchange lost"]],
   run({ vhost, name, type, internal, ...args }) {
-    const exchange = { vhost, name, type, durable: !args.transient, autoDelete: args["auto-delete"], internal, arguments: parsePairs("argument", args.argument) };
+    const exchange = {
+      vhost,
+      name,
+      type,
+      durable: !args.transient,
+      autoDelete: args["auto-delete"],
+      internal,
+      arguments: parsePairs("argument", args.argument),
+    };
     return change(args, { facts: exchange, run: (amqp) => amqp.declare("exchange", exchange), done: () => `Exchange ${name} exists.` });
   },
 });
@@ -188,7 +202,14 @@ const bindingOptions = {
 } as const;
 
 const bindingOf = ({ vhost, source, destination, key, argument, ...args }: InferredOptionTypes<typeof bindingEnds & typeof bindingOptions>) =>
-  ({ vhost, source, destination, destinationType: args["to-exchange"] ? "exchange" : "queue", routingKey: key, arguments: parsePairs("argument", argument) }) as const;
+  ({
+    vhost,
+    source,
+    destination,
+    destinationType: args["to-exchange"] ? "exchange" : "queue",
+    routingKey: key,
+    arguments: parsePairs("argument", argument),
+  }) as const;
 
 const bindingCreate = command({
   usage: "amqp binding create <source> <destination>",
@@ -210,7 +231,11 @@ const bindingDelete = command({
   examples: [["$0 amqp binding delete events orders --key order.created", "the key and the arguments must be those of the binding"]],
   run(args) {
     const binding = bindingOf(args);
-    return change(args, { facts: { deleted: binding }, run: async (amqp) => void (await amqp.delete("binding", binding)), done: () => "The binding is deleted." });
+    return change(args, {
+      facts: { deleted: binding },
+      run: async (amqp) => void (await amqp.delete("binding", binding)),
+      done: () => "The binding is deleted.",
+    });
   },
 });
 

@@ -29,7 +29,11 @@ const listCommand = <Kind extends AmqpKind>(kind: Kind, things: string, details:
         get: (quire) => quire.amqp().list(kind, { vhost: args.vhost, contains: args.contains }),
         json: (objects) => objects,
         text(objects) {
-          const rows = objects.map((object) => Object.values(columns).map((cell) => cell(object) ?? "").map((cell) => (cell === "" ? "-" : cell)));
+          const rows = objects.map((object) =>
+            Object.values(columns)
+              .map((cell) => cell(object) ?? "")
+              .map((cell) => (cell === "" ? "-" : cell)),
+          );
           return rows.length === 0 ? `No ${things}.` : table(Object.keys(columns), rows);
         },
       }),

@@ -47,7 +47,13 @@ function textOf({ topic, partitions }: Described): string {
   const missing = missingInTopic(topic);
   const moving = partitions.filter(({ target }) => target !== undefined).length;
   return [
-    properties([["topic", topic.name], ...amqpQueueRow(topic.amqpQueue), ["id", topic.topicId], ["created", new Date(topic.createdMs).toISOString()], ...settingRows(topic)]),
+    properties([
+      ["topic", topic.name],
+      ...amqpQueueRow(topic.amqpQueue),
+      ["id", topic.topicId],
+      ["created", new Date(topic.createdMs).toISOString()],
+      ...settingRows(topic),
+    ]),
     table(
       ["PARTITION", "LEADER", "TERM", "REPLICAS", "COMPLETE", "EARLIEST", "LATEST"],
       partitions.map(({ partition, leader, term, replicas, target, replicaStates, earliest, latest }) => [

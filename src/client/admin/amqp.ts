@@ -172,14 +172,22 @@ export class AmqpAdmin {
     return items;
   }
 
-  async #page<Kind extends AmqpKind>(kind: Kind, options: AmqpPageOptions & { readonly withoutStatus?: boolean }): Promise<StatisticsPage<ListedObjects[Kind]>> {
+  async #page<Kind extends AmqpKind>(
+    kind: Kind,
+    options: AmqpPageOptions & { readonly withoutStatus?: boolean },
+  ): Promise<StatisticsPage<ListedObjects[Kind]>> {
     const { vhost, contains, source, order, withoutStatus, pageSize, after: pageToken } = options;
     const request = { kind, vhost, contains, source, fullestFirst: order === "ready", withoutStatus, pageSize, pageToken };
     const { objects, total, nextPageToken } = await this.#calls.callUpgraded(amqpService.ListAmqpObjects, request, options).catch(explainUnsupported);
     return { items: objects.map((message) => objectFrom(kind, message)), total, next: nextPageToken || undefined };
   }
 
-  #change<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>, given: CallLimits, onOutcomeUnknown = () => {}): Promise<Response> {
+  #change<Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+    given: CallLimits,
+    onOutcomeUnknown = () => {},
+  ): Promise<Response> {
     const { timeoutMs = this.#options.adminTimeoutMs, signal } = given;
     return this.#calls.callUpgraded(method, request, { timeoutMs, ...(signal && { signal }) }, onOutcomeUnknown).catch(explainUnsupported);
   }

@@ -56,10 +56,13 @@ const ROWS: Readonly<Record<AmqpKind, (edge: Edge, selection: Selection, context
       .filter(({ name }) => matches(name))
       .map((spec) => rowOf(spec.name, { kind: "vhost", spec }, () => ({ vhost: withCounts(edge, spec.name, context) }))),
   policy: (edge, { chosenVhost, matches }, context) =>
-    listObjects(edge, "policy", chosenVhost, context).flatMap((spec) => (matches(spec.name) ? rowOf(keyOf(spec.vhost, spec.name), { kind: "policy", spec }) : [])),
+    listObjects(edge, "policy", chosenVhost, context).flatMap((spec) =>
+      matches(spec.name) ? rowOf(keyOf(spec.vhost, spec.name), { kind: "policy", spec }) : [],
+    ),
   exchange(edge, { chosenVhost, matches }, context) {
     const counts = new Map<string, number>();
-    for (const { vhost, source } of listObjects(edge, "binding", chosenVhost, context)) counts.set(keyOf(vhost, source), (counts.get(keyOf(vhost, source)) ?? 0) + 1);
+    for (const { vhost, source } of listObjects(edge, "binding", chosenVhost, context))
+      counts.set(keyOf(vhost, source), (counts.get(keyOf(vhost, source)) ?? 0) + 1);
     return listObjects(edge, "exchange", chosenVhost, context).flatMap((exchange) => {
       const key = keyOf(exchange.vhost, exchange.name);
       const spec = { ...exchange, bindings: counts.get(key) ?? 0 };
@@ -89,7 +92,11 @@ const withCounts = (edge: Edge, name: string, context: CallContext) => ({
   bindings: listObjects(edge, "binding", name, context).length,
 });
 
-export async function listAmqpObjects(edge: Edge, request: messages.ListAmqpObjectsRequest, context: CallContext): Promise<Init<messages.ListAmqpObjectsResponse>> {
+export async function listAmqpObjects(
+  edge: Edge,
+  request: messages.ListAmqpObjectsRequest,
+  context: CallContext,
+): Promise<Init<messages.ListAmqpObjectsResponse>> {
   const { vhost, contains, source, fullestFirst } = request;
   const kind = AMQP_KINDS.find((each) => each === request.kind) ?? refuseField("kind", `is ${shown(request.kind)}`, `use one of ${AMQP_KINDS.join(", ")}`);
   for (const [field, text] of Object.entries({ vhost, contains, source })) {
@@ -128,7 +135,11 @@ export async function deleteAmqpObject(edge: Edge, request: messages.DeleteAmqpO
   return { messages: await deleteObject(edge, parseObject(request.object), { ifUnused: request.ifUnused, ifEmpty: request.ifEmpty }, call) };
 }
 
-export async function purgeAmqpQueue({ amqp }: Edge, { vhost, name }: messages.PurgeAmqpQueueRequest, call: SessionCall): Promise<messages.PurgeAmqpQueueResponse> {
+export async function purgeAmqpQueue(
+  { amqp }: Edge,
+  { vhost, name }: messages.PurgeAmqpQueueRequest,
+  call: SessionCall,
+): Promise<messages.PurgeAmqpQueueResponse> {
   const queue = await amqp.topology.useQueue({ vhost, name }, "read", { call, connection: undefined });
   return { messages: await queue.purge(call) };
 }
@@ -139,7 +150,8 @@ export async function importDefinitions(
   call: SessionCall,
 ): Promise<Init<messages.ImportDefinitionsResponse>> {
   const file = readDefinitions(parseJson(json), vhost || undefined);
-  if (countOf(file) > amqpLimits.importEntries) refuseField("json", `has ${countOf(file)} entries`, `divide it into parts of at most ${amqpLimits.importEntries}`);
+  if (countOf(file) > amqpLimits.importEntries)
+    refuseField("json", `has ${countOf(file)} entries`, `divide it into parts of at most ${amqpLimits.importEntries}`);
   return { entries: await importFile(edge, file, { dryRun }, call) };
 }
 

@@ -67,7 +67,8 @@ export class CallPipeline {
       call.on("cancelled", () => active.cancel());
       const peer = call.getPeer();
       const fail = (thrown: unknown): void => void (active.hasEnded || active.end(answerOf(thrown, this.#edge)));
-      const ask = (): Promise<Answer> => (this.#tunnel?.call(active) as Promise<Answer> | undefined) ?? handle(active.request as Request, active.context, active);
+      const ask = (): Promise<Answer> =>
+        (this.#tunnel?.call(active) as Promise<Answer> | undefined) ?? handle(active.request as Request, active.context, active);
       const reply = (answer: Answer): void => {
         if (active.hasEnded) return;
         // The answer to a read is dropped and made again later, so that a client that does not read costs bounded memory.

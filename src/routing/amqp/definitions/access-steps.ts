@@ -34,12 +34,15 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
   const { routing, call } = importing;
   const { name, password, password_hash: given } = user;
   if (name === "guest") return skipped("RabbitMQ admits guest only from its own machine, and Quire would admit it from anywhere; create another user");
-  if (!isStoredName(name)) return skipped(`the name of a user has 1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @; create it under another name`);
-  if (routing.administrators?.includes(name)) return skipped("auth.administrators has this name, so the user could do everything; create it with quire user create");
+  if (!isStoredName(name))
+    return skipped(`the name of a user has 1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @; create it under another name`);
+  if (routing.administrators?.includes(name))
+    return skipped("auth.administrators has this name, so the user could do everything; create it with quire user create");
   const limits = Object.keys(user.limits).length > 0 && "its limits do not carry over: use quire quota set";
   if (routing.view.access.user(name) !== undefined) return { outcome: "exists", reason: joined("its password is left unchanged", limits) };
   const hash = given !== "" ? readSaltedHash(given, user.hashing_algorithm) : password === "" ? undefined : saltedHashOf(password);
-  const lost = given !== "" && hash === undefined && "it has no password, because only hashes with SHA-256 and SHA-512 carry over, not MD5: use quire user update";
+  const lost =
+    given !== "" && hash === undefined && "it has no password, because only hashes with SHA-256 and SHA-512 carry over, not MD5: use quire user update";
   const verifierOf = (of: SaltedHash): Promise<string> => keyDerivations.run(sourceOf(call.caller.address), () => importedVerifier(of));
   return {
     outcome: "created",
@@ -89,7 +92,8 @@ function decidePermission(importing: Importing, permission: FileEntry<"permissio
   return grant(importing, user, grants, joined(...notes, notes.length > 0 && "rules know only names and prefixes: add others with quire rule allow"));
 }
 
-const ruleNameFor = (vhost: string, name: string): string => (name.endsWith("*") ? `${ruleNameOf({ vhost, name: name.slice(0, -1) })}*` : ruleNameOf({ vhost, name }));
+const ruleNameFor = (vhost: string, name: string): string =>
+  name.endsWith("*") ? `${ruleNameOf({ vhost, name: name.slice(0, -1) })}*` : ruleNameOf({ vhost, name });
 
 /** A rule for a missing user would wait for whoever gets that name later. */
 function withoutUser({ routing, outcomeOf }: Importing, name: string): Decision | undefined {
@@ -108,7 +112,8 @@ function grant(importing: Importing, user: string, grants: readonly Grant[], rea
   if (invalid !== undefined) return { outcome: "failed", reason: `no rule can name the ${invalid.resource} ${shown(invalid.name)}` };
   const add = rules.filter((rule) => !present.has(keyOf(rule)));
   if (add.length === 0) return { outcome: "exists", reason };
-  if (add.length > accessLimits.rulesPerRequest) return { outcome: "failed", reason: `it needs ${add.length} rules; the limit is ${accessLimits.rulesPerRequest}` };
+  if (add.length > accessLimits.rulesPerRequest)
+    return { outcome: "failed", reason: `it needs ${add.length} rules; the limit is ${accessLimits.rulesPerRequest}` };
   return { outcome: "created", reason, create: () => change(importing, { kind: "change-rules", add, remove: [] }, { add }) };
 }
 

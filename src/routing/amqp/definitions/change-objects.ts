@@ -52,7 +52,10 @@ const exchangeSpecOf = ({ vhost, name, type, durable, autoDelete, internal, argu
 
 async function declareQueue({ amqp: { topology } }: Routing, given: AmqpQueueSpec, call: SessionCall, attach: ExistingTopic | undefined): Promise<void> {
   const { vhost, name, durable, exclusive, autoDelete } = given;
-  const [spec, by] = [{ vhost, name, durable, exclusive, autoDelete, arguments: given.arguments }, { call, connection: undefined }];
+  const [spec, by] = [
+    { vhost, name, durable, exclusive, autoDelete, arguments: given.arguments },
+    { call, connection: undefined },
+  ];
   if (isTemporary(spec)) throw preconditionFailed("only an AMQP client can declare an exclusive or auto-delete queue", spec);
   const { queue } = await (attach === undefined ? topology.declareQueue(spec, by) : topology.attachQueue(spec, attach, by));
   if (attach === undefined || queue.topic === attach.topic) return;
@@ -75,7 +78,7 @@ export async function deleteObject(routing: Routing, object: AmqpObject, conditi
       return await remove(topology.hasVhost(spec.name), () => topology.deleteVhost(spec.name, by), vhostNotFound(spec.name));
     case "policy": {
       const missing = new QuireError("POLICY_NOT_FOUND", `no ${describeObject("policy", spec)}`, { details: { vhost: spec.vhost, name: spec.name } });
-      return await remove(routing.view.amqp.policy(spec) !== undefined, () => topology.deletePolicy(spec, by), missing);
+      return await remove(topology.policies(spec.vhost).some(({ name }) => name === spec.name), () => topology.deletePolicy(spec, by), missing);
     }
     case "exchange":
       return await remove(topology.exchange(spec) !== undefined, () => topology.deleteExchange(spec, conditions, by), exchangeNotFound(spec));

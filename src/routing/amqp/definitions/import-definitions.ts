@@ -30,7 +30,12 @@ const STAGES = [vhostSteps, userSteps, tagSteps, permissionSteps, unsupportedSte
 export const importDefinitions = async (routing: Routing, json: unknown, { vhost, dryRun }: ImportOptions, call: SessionCall): Promise<ImportEntry[]> =>
   await importFile(routing, readDefinitions(json, vhost), { dryRun }, call);
 
-export async function importFile(routing: Routing, file: DefinitionsFile, { dryRun }: Pick<ImportOptions, "dryRun">, call: SessionCall): Promise<ImportEntry[]> {
+export async function importFile(
+  routing: Routing,
+  file: DefinitionsFile,
+  { dryRun }: Pick<ImportOptions, "dryRun">,
+  call: SessionCall,
+): Promise<ImportEntry[]> {
   // Even a dry run reveals which users and objects exist.
   await call.require([{ operation: "alter", resource: "cluster", name: "" }]);
   await newestAccess(routing);

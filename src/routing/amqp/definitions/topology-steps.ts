@@ -39,12 +39,12 @@ export const policySteps = (importing: Importing): Step[] =>
   importing.file.policies.map((entry) => ({ kind: "policy", vhost: entry.vhost, name: entry.name, decide: () => decidePolicy(importing, entry) }));
 
 async function decidePolicy(importing: Importing, { "apply-to": applyTo, ...rest }: FileEntry<"policies">): Promise<Decision> {
-  const { view, amqp } = importing.routing;
+  const { amqp } = importing.routing;
   const spec: PolicySpec = { ...rest, applyTo: applyTo as PolicySpec["applyTo"] };
   const ignored = Object.keys(spec.definition).filter((key) => !POLICY_KEYS.includes(key));
   const reason = joined(ignored.length > 0 && `Quire ignores ${ignored.join(", ")}`);
   checkVhost(importing, spec);
-  const present = view.amqp.policy(spec);
+  const present = amqp.topology.policies(spec.vhost).find(({ name }) => name === spec.name);
   if (present === undefined) {
     checkNames({ kind: "policy", spec });
     checkPolicyDefinition(spec);
@@ -85,7 +85,8 @@ async function decideQueue(importing: Importing, entry: FileEntry<"queues">, typ
   const { topology } = importing.routing.amqp;
   const { vhost, name, durable } = entry;
   checkVhost(importing, entry);
-  if (entry.auto_delete || name.startsWith(RESERVED_PREFIX)) return skipped("an auto-delete or server-named queue is temporary in Quire; its client declares it again");
+  if (entry.auto_delete || name.startsWith(RESERVED_PREFIX))
+    return skipped("an auto-delete or server-named queue is temporary in Quire; its client declares it again");
   const { "x-queue-type": named, ...others } = entry.arguments;
   const chosen = named === undefined || named === "undefined" ? type : named;
   const table = tableOfJson(chosen === "classic" && named !== chosen ? others : { ...others, "x-queue-type": chosen });

@@ -79,7 +79,11 @@ test("users log in with their old passwords, and no existing password or special
   assert.deepEqual(new Set(entries.slice(8).map(({ outcome }) => outcome)), new Set(["skipped"]));
   assert.match(entries[2]?.reason ?? "", /no password/);
   assert.deepEqual([await userOf("u256", "pâss"), await userOf("u512", "other"), await userOf("plain", "given")], ["u256", "u512", "plain"]);
-  for (const [user, password] of [["u512", "pâss"], ["umd5", "weak"], ["resident", "intruder"]] as const) {
+  for (const [user, password] of [
+    ["u512", "pâss"],
+    ["umd5", "weak"],
+    ["resident", "intruder"],
+  ] as const) {
     await assert.rejects(userOf(user, password), { reason: "CREDENTIALS_REFUSED" });
   }
 });
@@ -88,11 +92,23 @@ test("permissions become rules that allow no more, and lists show only what they
   await importing(SHOP);
   const access = { vhost: "shop", user: "app" };
   const permissions = [{ ...access, configure: "^orders$", write: "events", read: "" }];
-  const entries = await importing({ users: [userEntry("app", "secret")], permissions, topic_permissions: [{ ...access, exchange: "events", write: "^eu", read: ".*" }] });
+  const entries = await importing({
+    users: [userEntry("app", "secret")],
+    permissions,
+    topic_permissions: [{ ...access, exchange: "events", write: "^eu", read: ".*" }],
+  });
   assert.match(entries.find(({ kind }) => kind === "permission")?.reason ?? "", /^write "events" is narrowed to events\*/);
-  const rules = (await quire.security.rules({ principal: "user:app" })).map(({ deny, operation, resource, name }) => `${deny ? "deny " : ""}${operation} ${resource} ${name}`);
+  const rules = (await quire.security.rules({ principal: "user:app" })).map(
+    ({ deny, operation, resource, name }) => `${deny ? "deny " : ""}${operation} ${resource} ${name}`,
+  );
   const onBoth = (operation: string, name: string): string[] => [`${operation} exchange shop:${name}`, `${operation} queue shop:${name}`];
-  const expected = ["describe vhost shop", ...onBoth("create", "orders"), ...onBoth("delete", "orders"), ...onBoth("write", "events*"), "deny write exchange shop:events"];
+  const expected = [
+    "describe vhost shop",
+    ...onBoth("create", "orders"),
+    ...onBoth("delete", "orders"),
+    ...onBoth("write", "events*"),
+    "deny write exchange shop:events",
+  ];
   assert.deepEqual(new Set(rules), new Set(expected));
   const amqp = (await logIn("app", "secret")).amqp();
   assert.deepEqual(await amqp.list("vhost"), [{ name: "shop", policies: 1, exchanges: 1, queues: 1, bindings: 1 }]);
