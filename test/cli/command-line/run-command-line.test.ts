@@ -143,6 +143,7 @@ test("the help of the program and of each group of commands lists all their comm
     "schedule",
     "schema",
     "transaction",
+    "amqp",
     "connection",
     "cluster",
     "broker",

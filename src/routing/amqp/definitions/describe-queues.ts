@@ -78,7 +78,7 @@ async function readNumbers(
   const [{ snapshot }, temporary] = await Promise.all([statistics.cluster(), countTemporary(routing, queues, context)]);
   const groups = new Map(snapshot.queues.map((group) => [group.info.id, group]));
   return (queue) => {
-    if (queue.kind === "temporary") return { ...temporary.get(queue), nodeId: queue.ownerNodeId ?? routing.view.self };
+    if (queue.kind === "temporary") return { ...temporary.get(queue), nodeId: queue.ownerNodeId };
     const { leaders = new Set<NodeId>(), traffic } = snapshot.topics.get(queue.topic ?? "") ?? {};
     const ofTopic = { nodeId: leaders.size === 1 ? [...leaders][0] : undefined, publishedPerSecond: traffic?.recordsIn };
     if (queue.kind === "stream") return { ...ofTopic, deliveredPerSecond: traffic?.recordsOut };
