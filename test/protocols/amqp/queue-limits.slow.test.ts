@@ -95,7 +95,7 @@ test("a transaction that exceeds the length fails, and writes nothing", async ()
   const channel = await cluster().channel();
   const queue = await declare(channel, { "x-max-length": 1, "x-overflow": "reject-publish" });
   await raw.call(1, "tx.select");
-  for (const body of "ab") raw.publish(1, { routingKey: queue }, body);
+  for (const body of "ab") raw.publish(1, body, { routingKey: queue });
   await assert.rejects(raw.call(1, "tx.commit"), /max-length of 1/);
   assert.equal(await send(channel, queue, "cd"), "c");
 });
