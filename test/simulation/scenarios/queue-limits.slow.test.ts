@@ -50,8 +50,10 @@ test("an acknowledgement covers no refused message, at whichever step the leader
     };
     const confirmed = await underFault(() => Promise.all([publish([1, 2]), publish([3, 4]), publish([5])]));
     await scenario.sleep(3 * SECOND_MS);
-    assert.deepEqual(confirmed, [[1, 2], [3], []]);
-    assert.deepEqual(valuesOf(await queue.getAll(accepting)), [0, 1, 2, 3]);
+    // A batch whose refusal was lost is in doubt, so all its messages are refused.
+    const stored = valuesOf(await queue.getAll(accepting));
+    assert.deepEqual(stored, [0, ...confirmed.flat()]);
+    assert.ok(stored.length === 1 || stored.length === 4, `the queue has ${stored}`);
   }));
 
 test("a queue frees its disks, first behind a held message and then completely", () =>

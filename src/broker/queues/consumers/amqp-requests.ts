@@ -73,10 +73,9 @@ async function catchUp(dispatcher: Dispatcher): Promise<void> {
 
 async function countReady({ partition, state, leases, counter, limits }: Dispatcher): Promise<number> {
   // Without marks no message is delayed, and the count needs no read.
-  const waiting =
-    partition.state.marks.offsets.size === 0
-      ? state.countUnfinished(0, partition.replica.highWatermark) - state.leased.size - state.tried.dying
-      : (await counter.count()).waiting;
+  const { delayed = 0, retrying = 0 } = partition.state.marks.offsets.size === 0 ? {} : await counter.count();
+  // The counter's own number may be older than `leaving`.
+  const waiting = state.countUnfinished(0, partition.replica.highWatermark) - state.leased.size - state.tried.dying - delayed - retrying;
   return Math.max(0, waiting - leases.granting.size - (limits?.leaving ?? 0));
 }
 

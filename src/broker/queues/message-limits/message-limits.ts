@@ -20,6 +20,7 @@ import { Removals } from "./removals.js";
 const SLICE = 8_192;
 /** The timer is set for at most this time, because cluster time may be corrected. */
 const TIMER_MS_MAX = 60_000;
+const UNKNOWN_TIME_MS = 1_000;
 /** The timer fires at most once in this time, so that many messages share a step. */
 const TIMER_STEP_MS = 5;
 
@@ -48,7 +49,8 @@ export class MessageLimits implements JobTimes {
   #offeredEnd = -1;
   /** The time of acceptance of the newest unmarked message that the search has found. Later ones outlive it. */
   #foundMs = 0;
-  #timer: { readonly atMs: number; readonly timer: Timer } | undefined;
+  /** `firesMs` is monotonic. */
+  #timer: { readonly firesMs: number; readonly timer: Timer } | undefined;
   #waiters: (() => void)[] = [];
   #isClosed = false;
 
@@ -300,14 +302,16 @@ export class MessageLimits implements JobTimes {
   #setTimer(atMs: number, nowMs: number): void {
     const { clock } = this.#parts.partition.services;
     if (clock.calendar !== undefined) return clock.calendar.wakeAt(atMs, this.#wake);
-    if (atMs < Number.POSITIVE_INFINITY && atMs >= (this.#timer?.atMs ?? Number.POSITIVE_INFINITY)) return;
+    const isNeeded = atMs < Number.POSITIVE_INFINITY;
+    const delayMs = nowMs === 0 ? UNKNOWN_TIME_MS : Math.min(Math.max(TIMER_STEP_MS, atMs - nowMs), TIMER_MS_MAX);
+    const firesMs = clock.monotonicMs() + delayMs;
+    if (isNeeded && this.#timer !== undefined && this.#timer.firesMs < firesMs + 1) return;
     this.#timer?.timer.cancel();
-    this.#timer = undefined;
-    if (atMs === Number.POSITIVE_INFINITY) return;
-    const timer = clock.after(Math.min(Math.max(TIMER_STEP_MS, atMs - nowMs), TIMER_MS_MAX), () => {
-      this.#timer = undefined;
-      this.#wake();
-    });
-    this.#timer = { atMs, timer };
+    this.#timer = isNeeded ? { firesMs, timer: clock.after(delayMs, this.#fired) } : undefined;
   }
+
+  readonly #fired = (): void => {
+    this.#timer = undefined;
+    this.#wake();
+  };
 }

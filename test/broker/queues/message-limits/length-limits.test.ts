@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.js";
+import { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
 import { amqpGroup } from "./amqp-group.js";
 
 const DLX = { deadLetterExchange: "dlx" };
@@ -87,6 +88,18 @@ test("without an exchange, only a message over the delivery limit is kept", asyn
   await queue.settle("retry", 1);
   const { state } = queue.dispatcher();
   assert.deepEqual([state.countUnfinished(0, 2), state.dead.offsets.list(0, 2), state.dead.get(1)?.reason], [0, [1], "delivery_limit"]);
+});
+
+test("a snapshot keeps the reasons of the letters that wait for their target", async () => {
+  const queue = await amqpGroup({ ...DLX, lengthMax: 1, deliveryLimit: 0 });
+  queue.target.refusal = new QuireError("QUORUM_UNAVAILABLE", "no quorum");
+  await queue.publish(["dropped", "returned"]);
+  await queue.take(1);
+  await queue.settle("retry", 1);
+  const copy = new QueueState();
+  copy.decode(queue.dispatcher().partition.state.encode());
+  const reasons = [...copy.groups.values()].flatMap(({ tried }) => [...tried.all.values()].map(({ deadReason }) => deadReason));
+  assert.deepEqual(reasons, ["maxlen", "delivery_limit"]);
 });
 
 test("a letter that no target can ever take is kept, and holds up no other", async () => {
