@@ -109,8 +109,8 @@ const inOrder: readonly Mutant[] = [
   ]),
   mutant("a dead letter frees its key before it is written", [
     DISPATCHER,
-    "return this.#deadLetters.add(offset);",
-    "return this.#deadLetters.add(offset), this.keyFreed(job.holdsKey ? job.key : 0, offset);",
+    "return this.#deadLetters?.add(offset);",
+    "return this.#deadLetters?.add(offset), this.keyFreed(job.holdsKey ? job.key : 0, offset);",
   ]),
   mutant("a dead letter is finished without its topic's acknowledgement", [
     "broker/queues/dispatch/dead-letter-writer.js",
