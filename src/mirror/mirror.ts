@@ -11,7 +11,7 @@ import { mirrorQueues } from "./queue-mirror.js";
 import { createCopy } from "./target-topic.js";
 import { TopicMirror } from "./topic-mirror.js";
 
-/** A range usually has 1 MiB, and at most 3 MiB. */
+/** A range usually has 1 MiB, and at most 3 MiB or one large batch. */
 const RANGES_MAX = 32;
 const TASKS_MAX = 8;
 const CAUGHT_UP_CHECK_MS = 50;

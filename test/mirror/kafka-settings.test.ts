@@ -19,3 +19,10 @@ test("compaction is copied with its times", () => {
   assert.deepEqual(settingsOf({ "cleanup.policy": "compact", ...configs }), { cleanup: "compact", ...expected });
   assert.deepEqual(settingsOf({ "cleanup.policy": "delete, compact", ...configs }), { cleanup: "compact-delete", ...expected });
 });
+
+test("the copy of a topic with large records accepts the largest", () => {
+  assert.deepEqual(
+    ["1048588", "10000000"].map((bytes) => settingsOf({ "max.message.bytes": bytes }).recordBytesMax),
+    [undefined, 17 * MIB],
+  );
+});

@@ -10,10 +10,10 @@ import { Compression, type RecordBatchHeader } from "../../base/records/record-b
 import { metadataNotRead } from "../../base/refusals.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
 import { filledBatchBytesOf, isLarge, sizeLimitsOf } from "../../base/topics/size-limits.js";
-import type { ClusterView, TopicPartition } from "../../cluster/view.js";
+import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
 import { type Committed, EntryKind, type Placed, type Replica } from "../../replica/replica-ports.js";
 import { checkKeys } from "../compaction/check-keys.js";
-import type { ProduceRequest, ProduceResult } from "../data-plane-port.js";
+import type { OfferedBatch, ProduceRequest, ProduceResult } from "../data-plane-port.js";
 import type { RecordCodec } from "../formats/record-codec.js";
 import { largestTimestampMs } from "../formats/record-times.js";
 import type { BatchMerger, BatchMergers } from "../merge/batch-merger.js";
@@ -179,14 +179,8 @@ function admit(options: ProduceOptions, request: ProduceRequest, transaction: Ad
       },
     );
   }
-  const sizes = sizeLimitsOf(options, topic.settings);
   const bytes = request.batch.body.length;
-  // Until the view is ready, it has the topic's settings of an old snapshot, which must refuse no batch for good.
-  if (!options.view.ready && bytes > Math.min(sizes.recordBytesMax, sizes.batchBytesMax) && bytes <= limits.largeBatchBytes)
-    throw metadataNotRead(options.view.self);
-  const batch = checkBatch(request.batch, sizes);
-  if (isLarge(bytes) && batch.compression === Compression.none && request.batch.kafka === undefined)
-    checkOnlyValuesLarge(options.records.cursor(request.batch.body));
+  const batch = checkForTopic(options, request.batch, topic.settings);
   if (omitsLargestTimestamp(request.batch))
     Object.assign(batch, { maxTimestampMs: largestTimestampMs(batch.baseTimestampMs, options.records.cursor(request.batch.body)) });
   const merger = options.mergers.of(replica);
@@ -204,6 +198,21 @@ function admit(options: ProduceOptions, request: ProduceRequest, transaction: Ad
   const indexed = request.jobs && intake?.index(request.batch, request.jobs);
   checkRoom(options, request, bytes, replica);
   return { replica, batch, sequences, admission, intake, indexed, reservation: options.queues.reserve(request), merger, mayWait };
+}
+
+/** Until the view is ready, it has the topic's settings of an old snapshot, which must refuse no batch for good. */
+function checkForTopic(options: ProduceOptions, offered: OfferedBatch, settings: TopicSettings): RecordBatchHeader {
+  const { view, records } = options;
+  const { body, kafka } = offered;
+  let batch: RecordBatchHeader;
+  try {
+    batch = checkBatch(offered, sizeLimitsOf(options, settings));
+  } catch (thrown) {
+    const isSize = thrown instanceof QuireError && (thrown.reason === "RECORD_TOO_LARGE" || thrown.reason === "BATCH_TOO_LARGE");
+    throw isSize && !view.ready && body.length <= limits.largeBatchBytes ? metadataNotRead(view.self) : thrown;
+  }
+  if (isLarge(body.length) && batch.compression === Compression.none && kafka === undefined) checkOnlyValuesLarge(records.cursor(body));
+  return batch;
 }
 
 /** Like `checkKeys`, but refuses with NOT_READY until the view is ready, because the topic may no longer be compacted. */

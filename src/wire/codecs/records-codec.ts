@@ -5,6 +5,7 @@
  * Records are written into one growing buffer and read with a cursor, without an object for each record.
  */
 import { QuireError } from "../../base/errors.js";
+import { KIB, limits } from "../../base/limits.js";
 import type { Header } from "../messages/messages.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
 import { varintSize, writeVarint } from "../protobuf/proto-writer.js";
@@ -28,6 +29,10 @@ const sizeOf = (content: Uint8Array | string): number => (typeof content === "st
 /** Returns the size of a field of `length` bytes, with its tag and length. */
 export const fieldSize = (length: number): number => 1 + varintSize(length) + length;
 
+const INITIAL_BYTES = 16 * KIB;
+/** An encoder gives up a larger buffer after use. Only a large record needs one, and a pool of encoders would keep many. */
+const KEPT_BYTES_MAX = 2 * limits.batchBytes;
+
 /** Encodes records into the body of a batch. Can be reused for further batches. */
 export class RecordsEncoder {
   #buffer: Buffer;
@@ -38,7 +43,7 @@ export class RecordsEncoder {
    * @param bytes the initial size of the buffer
    * @param usualBytes the usual maximum size of a body. The buffer grows beyond this size only for a larger body
    */
-  constructor(bytes = 16_384, usualBytes = 0) {
+  constructor(bytes = INITIAL_BYTES, usualBytes = 0) {
     this.#buffer = Buffer.allocUnsafeSlow(bytes);
     this.#usualBytes = usualBytes;
   }
@@ -56,9 +61,10 @@ export class RecordsEncoder {
     return this.#buffer.subarray(0, this.#length);
   }
 
-  /** Begins a new body in the same buffer. */
+  /** Begins a new body in the same buffer, unless that is very large. */
   clear(): void {
     this.#length = 0;
+    if (this.#buffer.length > KEPT_BYTES_MAX) this.#buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   }
 
   /** Appends one record and returns its encoded size in bytes. */
@@ -92,7 +98,7 @@ export class RecordsEncoder {
   take(): Buffer {
     const { body } = this;
     const isCopied = this.isRoomy;
-    this.#length = 0;
+    this.clear();
     if (isCopied) return Buffer.from(body);
     this.#buffer = Buffer.allocUnsafeSlow(this.#buffer.length);
     return body;

@@ -267,3 +267,20 @@ test("an uncompressed batch that omits its largest timestamp is stored with it",
   await produce(dataPlane, { batch: { ...plainHeader(body, { recordCount: 3, baseTimestampMs: 100, maxTimestampMs: 0 }), body } });
   assert.equal(replica.frames[0]?.batch.maxTimestampMs, 170);
 });
+
+test("large batches wait for each other, and usual ones pass them", async () => {
+  const { dataPlane, replica, topic } = fixture();
+  Object.assign(topic.settings, { recordBytesMax: 4_000_000 });
+  replica.commitsAtOnce = false;
+  const batch = batchOf(["x".repeat(3_000_000)]);
+  const admitted = [produce(dataPlane, { batch }), produce(dataPlane)];
+  await refusal("THROTTLED", () => produce(dataPlane, { batch }));
+  let isDrained = false;
+  dataPlane.largeAdmission.onDrain(() => (isDrained = true));
+
+  replica.commitAll();
+  await Promise.all(admitted);
+  await settle();
+
+  assert.deepEqual([isDrained, dataPlane.largeAdmission.inflightBytes], [true, 0]);
+});

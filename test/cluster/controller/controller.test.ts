@@ -93,6 +93,11 @@ test("below feature level 6, compaction is refused, and no command contains its 
   assert.deepEqual(settingsAtLevel({ cleanup: "delete", retentionMs: 0 }, 5), { retentionMs: 0 });
 });
 
+test("below feature level 9, a topic cannot ask for large records", () => {
+  assert.throws(() => settingsAtLevel({ recordBytesMax: 4_000_000 }, 8), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+  assert.deepEqual(settingsAtLevel({ recordBytesMax: 4_000_000 }, 9), { recordBytesMax: 4_000_000 });
+});
+
 test("creating an existing topic is refused, with a detail that tells whether it has the requested settings", async () => {
   const { one } = await setUp();
   await one.controller.createTopic({ name: "orders", partitions: 2 });

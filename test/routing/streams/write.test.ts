@@ -386,3 +386,15 @@ test("a writer that closes says which writes may be stored, and leaves no timer"
   await settle();
   assert.equal(clock.timers, 0);
 });
+
+test("a large write holds back its own session, and fills no other queue", (context) => {
+  const { send, session, routing, view, clock } = writeFixture(context, { bytesMax: 1_024 * KIB });
+  Object.assign(view.topic("orders")?.settings ?? {}, { recordBytesMax: limits.largeRecordBytes });
+  const { call } = fakeSessionCall(clock);
+
+  void send("x".repeat(3_000 * KIB));
+  void send("a", { call, partition: 1 });
+
+  assert.notEqual(writeBacklog(routing, session.call), undefined);
+  assert.equal(writeBacklog(routing, call), undefined);
+});

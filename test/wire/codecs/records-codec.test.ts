@@ -142,3 +142,12 @@ test("checking the headers refuses exactly the records whose headers cannot be d
     { numRuns: 1_000 },
   );
 });
+
+test("an encoder does not keep the memory of a large record", () => {
+  for (const end of ["take", "clear"] as const) {
+    const encoder = new RecordsEncoder();
+    encoder.append(undefined, Buffer.alloc(5_000_000), 0);
+    encoder[end]();
+    assert.ok(encoder.body.buffer.byteLength < 100_000, end);
+  }
+});
