@@ -49,6 +49,8 @@ export const amqpLimits = {
   heartbeatMs: 60_000,
   /** The input of a connection that is read while its publishes or channels wait. */
   readAheadBytes: 128 * KIB,
+  /** A larger message stays in the request budget until it is written. */
+  largeBodyBytes: 2 * MIB,
   /** The messages that a connection sends on several channels at once, and has not completed. */
   incompleteBytes: 128 * MIB,
   /** The unsent output of a connection at which its consumers get no new credit, and the further replies at which its requests wait. */

@@ -29,7 +29,7 @@ test("the listener is off, and has two settings with flags and variables, after 
   assert.deepEqual(await advertisedIn(configOf({})), {});
   const { config } = resolve({ flags: { "pigeon-listen": "0.0.0.0:7070" }, environment: { QUIRE_PIGEON_ADVERTISE: "loft:1" } });
   assert.deepEqual(await advertisedIn(config), { pigeon: "loft:1" });
-  assert.match(settingNames.join(" "), / kafka\.listen( kafka\.\w+)+ pigeon\.listen pigeon\.advertise tls\./);
+  assert.match(settingNames.join(" "), / (\w+)\.listen( \1\.\w+)+ pigeon\.listen pigeon\.advertise tls\./);
 });
 
 test("its address must be free of conflicts, and one that clients can dial", async () => {

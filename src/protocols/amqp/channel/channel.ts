@@ -14,7 +14,7 @@ import type { Output } from "../connection/output.js";
 import { AmqpException, closeFieldsOf, replyOf } from "../reply-codes.js";
 import type { ChannelConnection, ChannelPart, ChannelParts, ChannelPort, Handled } from "./channel-port.js";
 import { type Command, CommandQueue } from "./command-queue.js";
-import { ContentAssembler } from "./content-assembler.js";
+import { ContentAssembler, type Publish } from "./content-assembler.js";
 import { handleMethod, isRequest, isSettlement } from "./handle-method.js";
 
 /** What the channels of one connection share. */
@@ -234,10 +234,8 @@ export class Channel implements ChannelPort {
 
   #handle(command: Exclude<Command, { kind: "finish" }>): Handled {
     switch (command.kind) {
-      case "publish": {
-        const { method, header, body } = command;
-        return this.parts.publishing.publish(method, { exchange: method.exchange, routingKey: method.routingKey, properties: readProperties(header), body });
-      }
+      case "publish":
+        return command.body.length > amqpLimits.largeBodyBytes ? this.#publishLarge(command) : this.#publish(command);
       case "oversized":
         throw preconditionFailed(`message size ${command.bodySize} is larger than max size ${amqpLimits.bodyBytes}`);
       case "channel.close":
@@ -250,6 +248,29 @@ export class Channel implements ChannelPort {
         return turn === undefined ? handleMethod(this, command) : turn.then(() => handleMethod(this, command));
       }
     }
+  }
+
+  #publish({ method, header, body }: Publish): Handled {
+    return this.parts.publishing.publish(method, { exchange: method.exchange, routingKey: method.routingKey, properties: readProperties(header), body });
+  }
+
+  /** The message keeps its memory until it is written. Otherwise each of many connections could add one to the broker's writes. */
+  async #publishLarge(publish: Publish): Promise<void> {
+    const { memory, progressed } = this.#host;
+    const bytes = publish.body.length;
+    memory.queuedBytes += bytes;
+    try {
+      await this.#publish(publish);
+    } finally {
+      memory.queuedBytes -= bytes;
+    }
+    const written = this.parts.publishing.settled?.();
+    if (written === undefined) return;
+    memory.writingBytes += bytes;
+    void written.then(() => {
+      memory.writingBytes -= bytes;
+      progressed();
+    });
   }
 
   #forParts(event: "flush" | "drained"): void {

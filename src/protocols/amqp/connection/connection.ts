@@ -144,7 +144,7 @@ export class Connection implements ProtocolConnection {
     const memory = this.#memory;
     const isCovered = memory.cover();
     if (this.#isClosing) return true;
-    const isBehind = (memory.queuedBytes > 0 || this.#vhost?.holds.isHeld === true) && memory.bytes > amqpLimits.readAheadBytes;
+    const isBehind = (memory.queuedBytes > 0 || this.#vhost?.holds.isHeld === true) && memory.pendingBytes > amqpLimits.readAheadBytes;
     return isCovered && !isBehind && this.#step === undefined && !this.#output.isBackedUp;
   }
 

@@ -24,6 +24,8 @@ export class InputMemory {
   incompleteBytes = 0;
   /** The methods and messages that wait for their channels. */
   queuedBytes = 0;
+  /** The large messages that are being written. The client is not to blame for them. */
+  writingBytes = 0;
   /** For how long other clients have needed the memory that this one holds. `Liveness` advances it. */
   neededMs = 0;
   readonly #budget: InputBudget;
@@ -38,18 +40,18 @@ export class InputMemory {
     this.#resume = () => queueMicrotask(resume);
   }
 
-  get bytes(): number {
+  get pendingBytes(): number {
     return this.incompleteBytes + this.queuedBytes;
   }
 
   get isInTheWay(): boolean {
-    return (this.#steps > 0 || this.#budget.overdrawn === this) && !this.#isWaiting && this.#budget.requests.hasWaiters;
+    return this.pendingBytes > FREE_BYTES && !this.#isWaiting && this.#budget.requests.hasWaiters;
   }
 
-  /** Takes or releases memory to match `bytes`. Returns whether the connection may read on. */
+  /** Takes or releases memory to match the counts. Returns whether the connection may read on. */
   cover(): boolean {
     const budget = this.#budget;
-    const steps = Math.max(0, Math.ceil((this.bytes - FREE_BYTES) / STEP_BYTES));
+    const steps = Math.max(0, Math.ceil((this.pendingBytes + this.writingBytes - FREE_BYTES) / STEP_BYTES));
     if (steps <= this.#steps) {
       this.#shrinkTo(steps);
       return true;

@@ -118,3 +118,17 @@ test("a client that stops in the middle of a message is closed when another one 
   await scene.tick(3);
   assert.deepEqual([stalled.hasEnded, other.hasEnded, scene.messages.length, scene.sockets.budget.bytes], [true, false, 1, 0]);
 });
+
+test("large messages wait while others are being written, and nobody is closed for that", async () => {
+  const scene = await ListenerScene.start({ limits: { unfinishedBytes: MIB, stalledMs: 1_000, requestMs: 1_000 } });
+  const written = gate();
+  scene.written = written.promise;
+  for (const client of [await scene.connect(), await scene.connect()]) {
+    client.publish(1, Buffer.alloc(3 * MIB));
+    await scene.tick(3);
+  }
+  assert.deepEqual([scene.messages.length, scene.connections], [1, 2]);
+  written.open();
+  await scene.settle();
+  assert.deepEqual([scene.messages.length, scene.sockets.budget.bytes], [2, 0]);
+});

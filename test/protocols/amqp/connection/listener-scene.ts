@@ -46,6 +46,8 @@ export class ListenerScene {
   readonly messages: AmqpMessage[] = [];
   /** In the order in which they were opened. */
   readonly ports: ChannelPort[] = [];
+  /** What the parts wait for before they have settled. */
+  written: Promise<void> | undefined;
   evict: (why: QuireError) => void = () => {};
   /** Runs after an event is recorded, and gives the result of the part. */
   onEvent: (event: string, port: ChannelPort) => Handled = () => undefined;
@@ -156,7 +158,7 @@ export class ListenerScene {
       return record(`publish ${message.routingKey}`);
     };
     const consuming = { handle, drained: () => void record("drained") } as unknown as ChannelParts["consuming"];
-    return { declaring: { handle }, consuming, publishing: { handle, publish, close: () => record("close") } };
+    return { declaring: { handle }, consuming, publishing: { handle, publish, settled: () => this.written, close: () => record("close") } };
   }
 }
 
