@@ -5,11 +5,16 @@ import type { Logins } from "../../security/logins/logins.js";
 import type { SaslExchange } from "./sasl-exchange.js";
 import { scramExchange } from "./scram-exchange.js";
 
-/** RFC 4616. */
-const plain: SaslExchange = (message) => {
+/** RFC 4616. @throws QuireError CREDENTIALS_REFUSED */
+export function readPlain(message: string): { readonly user: string; readonly password: string } {
   const [actsAs, user, password, ...rest] = message.split("\0");
   if (user === undefined || password === undefined || rest.length > 0) throw credentialsRefused("the message of PLAIN is malformed");
   if (actsAs !== "" && actsAs !== user) throw credentialsRefused("a user cannot act as another one; leave the authorization id empty");
+  return { user, password };
+}
+
+const plain: SaslExchange = (message) => {
+  const { user, password } = readPlain(message);
   return { credentials: passwordCredentials(user, password) };
 };
 

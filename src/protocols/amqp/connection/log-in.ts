@@ -3,6 +3,7 @@ import { type FieldTable, fieldOf } from "../../../base/amqp/field-table.js";
 import { readTable } from "../../../base/amqp/table-codec.js";
 import { QuireError } from "../../../base/errors.js";
 import { shown } from "../../../base/shown.js";
+import { readPlain } from "../../../listener/sasl/mechanisms.js";
 import type { SessionLogin } from "../../../listener/session-login.js";
 import type { Method } from "../codec/methods.js";
 import { AmqpException } from "../reply-codes.js";
@@ -19,15 +20,15 @@ export const mechanismsOf = (login: SessionLogin): string => (login.hasCertifica
 
 /** Returns the name of the user. @throws AmqpException; QuireError for a temporary problem */
 export async function logIn(login: SessionLogin, { mechanism, response }: Method<"connection.start-ok">, clientId: string): Promise<string> {
-  const given = passwordOf(mechanism, response);
   try {
+    const given = passwordOf(mechanism, response);
     // An AMQP client cannot leave out its credentials. The default of all clients therefore counts as none, if none would do.
     if (given === undefined || (given.user === GUEST && given.password === GUEST && !login.isStranger)) await login.logIn(undefined, clientId);
     else await login.logInWithPassword(given, clientId);
+    return login.current?.user ?? given?.user ?? GUEST;
   } catch (thrown) {
     throw isRefusal(thrown) ? refused(`Login was refused using authentication mechanism ${mechanism}: ${thrown.message}`) : thrown;
   }
-  return login.current?.user ?? given?.user ?? GUEST;
 }
 
 /** Logs in again with a newer token or password. @throws AmqpException; QuireError for a temporary problem */
@@ -50,7 +51,7 @@ const refused = (message: string): AmqpException => new AmqpException("ACCESS_RE
 function passwordOf(mechanism: string, response: Buffer): Password | undefined {
   switch (mechanism) {
     case "PLAIN":
-      return plain(response);
+      return readPlain(response.toString());
     case "AMQPLAIN":
       return amqplain(response);
     case "EXTERNAL":
@@ -58,14 +59,6 @@ function passwordOf(mechanism: string, response: Buffer): Password | undefined {
     default:
       throw new AmqpException("COMMAND_INVALID", `unknown authentication mechanism ${shown(mechanism)}; use PLAIN, AMQPLAIN or EXTERNAL`);
   }
-}
-
-/** RFC 4616. */
-function plain(response: Buffer): Password {
-  const [actsAs, user, password, ...rest] = response.toString().split("\0");
-  if (user === undefined || password === undefined || rest.length > 0) throw refused("the response of PLAIN is malformed");
-  if (actsAs !== "" && actsAs !== user) throw refused("a user cannot act as another one; leave the authorization id empty");
-  return { user, password };
 }
 
 /** The response is a table without its length. */

@@ -1,6 +1,6 @@
 import { onVhost } from "../../../base/amqp/amqp-permissions.js";
-import { onAbort } from "../../../base/on-abort.js";
 import { QuireError } from "../../../base/errors.js";
+import { onAbort } from "../../../base/on-abort.js";
 import type { ClientSession } from "../../../listener/client-session.js";
 import type { SessionCall } from "../../../security/session-call.js";
 import type { ChannelHost } from "../channel/channel.js";
