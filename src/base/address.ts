@@ -26,3 +26,11 @@ export const splitAddress = (address: string): { readonly host: string; readonly
 
 /** Whether `host:port` means all interfaces. A server can listen there, but no client can dial it. */
 export const isWildcard = (address: string): boolean => ["0.0.0.0", "[::]"].includes(hostOf(address));
+
+/** Returns the host name of a `Host` header or an address, in lower case, without port, brackets and the dot at the end. */
+export const hostNameOf = (host: string): string =>
+  host
+    .replace(/:\d*$/, "")
+    .replace(/^\[(.*)\]$/, "$1")
+    .replace(/\.$/, "")
+    .toLowerCase();

@@ -2,7 +2,7 @@
 
 import { hostOf, isWildcard, portOf } from "../base/address.js";
 import { timing } from "../base/limits.js";
-import { listenersOn } from "./listeners.js";
+import { isListenerAddress, listenersOn } from "./listeners.js";
 import { listeningAddresses } from "./listening-addresses.js";
 import { machineContradictions } from "./machine-contradictions.js";
 import { securityContradictions } from "./security-contradictions.js";
@@ -86,15 +86,16 @@ function addressing({ config, origins }: Resolved): string[] {
 
 function listenerAddressing({ config }: Resolved): string[] {
   const listening = listeningAddresses(config);
-  return listenersOn(config).flatMap(({ name, listen, advertise, usualPort }) => {
-    const place = listening.findIndex(([setting]) => setting === `${name}.listen`);
-    const problems = listening
-      .filter(([, other], at) => at < place && collide(listen, other))
-      .map(([setting]) => `${name}.listen and ${setting} are both port ${portOf(listen)}; set different ports`);
+  const collisions = listening.flatMap(([setting, listen], place) =>
+    listening
+      .filter(([, other], at) => isListenerAddress(setting) && at < place && collide(listen, other))
+      .map(([other]) => `${setting} and ${other} are both port ${portOf(listen)}; set different ports`),
+  );
+  const wildcards = listenersOn(config).flatMap(({ name, listen, advertise, usualPort }) => {
     const remedy = `set it to this machine's name, such as broker-1.example:${portOf(listen) || usualPort}`;
-    if (isWildcard(advertise)) problems.push(`${name}.advertise is ${advertise}, which no client can dial; ${remedy}`);
-    return problems;
+    return isWildcard(advertise) ? `${name}.advertise is ${advertise}, which no client can dial; ${remedy}` : [];
   });
+  return [...collisions, ...wildcards];
 }
 
 function membership({ config, origins }: Resolved): string[] {

@@ -43,12 +43,22 @@ export type ProtocolName = (typeof rows)[number]["name"];
 
 export const listeners: readonly ListenerRow<ProtocolName>[] = rows;
 
-/** Whether a setting is `NAME.listen` or `NAME.advertise` of a row. */
-export const isListenerAddress = (setting: string): boolean => listeners.some(({ name }) => setting === `${name}.listen` || setting === `${name}.advertise`);
+/** The port for RabbitMQ's management API. It is no row, because its address is not advertised, and its setting belongs to AMQP. */
+export const AMQP_MANAGEMENT = {
+  name: "amqp-management",
+  title: "management API",
+  setting: "amqp.managementListen",
+  usualPort: 15_672,
+  featureLevel: AMQP_LEVEL,
+} as const;
+
+/** Whether a setting is `NAME.listen` or `NAME.advertise` of a row, or the address of the management API. */
+export const isListenerAddress = (setting: string): boolean =>
+  setting === AMQP_MANAGEMENT.setting || listeners.some(({ name }) => setting === `${name}.listen` || setting === `${name}.advertise`);
 
 export const clientsOf = ({ title }: ListenerRow): string => `${title}'s clients`;
 
-interface ListenerSection {
+export interface ListenerSection {
   readonly listen: string;
   readonly advertise: string;
 }

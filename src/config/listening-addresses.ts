@@ -1,4 +1,4 @@
-import { listenersOn } from "./listeners.js";
+import { AMQP_MANAGEMENT, listenersOn } from "./listeners.js";
 import type { Config } from "./settings.js";
 
 export type NamedAddress = readonly [setting: string, address: string];
@@ -8,5 +8,6 @@ export const listeningAddresses = (config: Config): NamedAddress[] => [
   ["listen", config.listen],
   ["peerListen", config.peerListen],
   ...(config.http.listen === "off" ? [] : [["http.listen", config.http.listen] as const]),
+  ...(config.amqp.managementListen === "off" ? [] : [[AMQP_MANAGEMENT.setting, config.amqp.managementListen] as const]),
   ...listenersOn(config).map(({ name, listen }): NamedAddress => [`${name}.listen`, listen]),
 ];

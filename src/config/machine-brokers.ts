@@ -5,7 +5,7 @@
 import { basename, dirname, join } from "node:path";
 import { hostOf, portOf } from "../base/address.js";
 import { limits } from "../base/limits.js";
-import { listeners } from "./listeners.js";
+import { type ListenerSection, listeners } from "./listeners.js";
 import type { Config } from "./settings.js";
 
 /** Returns the node id of the broker at a place of the machine. The first broker has the place 0. */
@@ -25,6 +25,11 @@ function furtherBroker(first: Config, place: number): Config {
   const nodeId = nodeIdAt(first, place);
   const shifted = (address: string, by = place): string =>
     address === "" || address === "off" || portOf(address) === 0 ? address : `${hostOf(address)}:${portOf(address) + by}`;
+  const shiftedSection = <Section extends ListenerSection>(section: Section): Section => ({
+    ...section,
+    listen: shifted(section.listen),
+    advertise: shifted(section.advertise),
+  });
   const own = (file: string): string => (file === "" ? "" : join(dirname(file), folderNameOf(nodeId), basename(file)));
   const peerAdvertise = first.peerAdvertise || (peers.find((peer) => peer.nodeId === first.nodeId)?.address ?? "");
   const firstAddress = peerAdvertise || first.peerListen;
@@ -45,9 +50,8 @@ function furtherBroker(first: Config, place: number): Config {
     // The address of the first broker is not enough, because that broker may have been removed.
     join: named.length > 1 ? named : onMachine,
     http: { ...http, listen: shifted(http.listen) },
-    ...Object.fromEntries(
-      listeners.map(({ name }) => [name, { ...first[name], listen: shifted(first[name].listen), advertise: shifted(first[name].advertise) }]),
-    ),
+    ...Object.fromEntries(listeners.map(({ name }) => [name, shiftedSection(first[name])])),
+    amqp: { ...shiftedSection(first.amqp), managementListen: shifted(first.amqp.managementListen) },
     tls: { ...tls, certFile: own(tls.certFile), keyFile: own(tls.keyFile) },
   };
 }

@@ -82,6 +82,12 @@ export const settings = {
       max: 1_800_000,
       doc: "A Kafka consumer with group.protocol=consumer leaves its group after this time without a heartbeat. Classic consumers choose their own.",
     }),
+    "amqp.managementListen": address({
+      default: "off",
+      portMin: 0,
+      canBeOff: true,
+      doc: "Address on which this broker serves RabbitMQ's management API, usually with port 15672. off: disabled.",
+    }),
     "amqp.product": text({
       default: "Quire",
       lengthMin: 1,

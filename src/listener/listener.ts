@@ -24,6 +24,8 @@ export interface ListenerPort {
   readonly featureLevel: number;
   readonly listen: string;
   readonly advertise: string;
+  /** The setting of `listen`. Default: `NAME.listen`. */
+  readonly setting?: string;
 }
 
 export type OpenSession = (options: ClientSessionOptions) => ClientSession;

@@ -75,8 +75,7 @@ class PortListener implements SocketListener {
 
   async start(): Promise<void> {
     const { listenSockets, tls, logger } = this.#options;
-    const { name, title, listen } = this.#port;
-    const setting = `${name}.listen`;
+    const { name, title, listen, setting = `${name}.listen` } = this.#port;
     this.#listening = await listenSockets({
       address: listen,
       tls,

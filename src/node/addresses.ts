@@ -6,7 +6,7 @@ import { QuireError } from "../base/errors.js";
 import { type NodeId, nodeId } from "../base/ids.js";
 import type { FoundingPeer } from "../cluster/formation/peer-list.js";
 import type { BrokerInfo } from "../cluster/view.js";
-import { type ConfiguredListener, listenersOn, type ProtocolName } from "../config/listeners.js";
+import { AMQP_MANAGEMENT, type ConfiguredListener, listenersOn, type ProtocolName } from "../config/listeners.js";
 import type { Config } from "../config/settings.js";
 import type { BrokerPorts } from "./broker-ports.js";
 
@@ -36,6 +36,7 @@ export async function resolveAddresses(config: Config, freeAddress: BrokerPorts[
     const free = await freeAddress(`${name}.listen`, wanted);
     listeners.push({ name, listen: free, advertise: advertisedAddress(config, { listen: free, advertise }) });
   }
+  if (config.amqp.managementListen !== "off") await freeAddress(AMQP_MANAGEMENT.setting, config.amqp.managementListen);
   const listed = config.peers.find((peer) => peer.nodeId === config.nodeId)?.address;
   const peerAdvertise = config.peerAdvertise || listed || peerListen;
   const self: NodeId = nodeId(config.nodeId);

@@ -1,7 +1,8 @@
 /** Loads, starts and stops the listeners of the table in config/listeners.ts. */
 import { resolve } from "node:path";
+import { hostNameOf } from "../base/address.js";
 import { assert } from "../base/assert.js";
-import { listeners, type ProtocolName } from "../config/listeners.js";
+import { AMQP_MANAGEMENT, listeners, type ProtocolName } from "../config/listeners.js";
 import type { ClientGuards } from "../listener/client-guards.js";
 import { ClientSession } from "../listener/client-session.js";
 import type { Listener, ListenerParts, OpenSession } from "../listener/listener.js";
@@ -11,6 +12,7 @@ import type { ReplicaManager } from "../replica/replica-ports.js";
 import type { Routing } from "../routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { BrokerStatistics } from "./create-statistics.js";
+import { release } from "./release.js";
 import { topicDefaultsOf } from "./topic-defaults.js";
 
 interface BrokerParts {
@@ -49,14 +51,18 @@ export class Listeners {
       const row = listeners.find((each) => each.name === name);
       assert(row !== undefined, "a listener has a row in the table");
       const parts = { port: { ...row, ...addresses }, routing, logger: logger.child({ part: name }), metrics, sockets, openSession };
-      const listener = await creators[name](parts, context, broker);
-      await listener.start();
-      this.#started.push(listener);
+      await this.#start(await creators[name](parts, context, broker));
     }
+    if (context.config.amqp.managementListen !== "off") await this.#start(await createAmqpManagement(sockets, context, broker));
   }
 
   async stop(graceMs: number): Promise<void> {
     await Promise.all(this.#started.map((listener) => listener.stop(graceMs)));
+  }
+
+  async #start(listener: Listener): Promise<void> {
+    await listener.start();
+    this.#started.push(listener);
   }
 }
 
@@ -79,4 +85,17 @@ async function createKafkaListener(parts: ListenerParts, { config }: BrokerConte
 async function createAmqpListener(parts: ListenerParts, { config }: BrokerContext): Promise<Listener> {
   const { AmqpListener } = await import("../protocols/amqp/amqp-listener.js");
   return new AmqpListener({ ...parts, settings: config.amqp });
+}
+
+async function createAmqpManagement(sockets: SocketServer, context: BrokerContext, { routing, statistics, guards }: BrokerParts): Promise<Listener> {
+  const { createManagementListener } = await import("../protocols/amqp/management/management-listener.js");
+  const { amqp, http, advertise } = context.config;
+  const listen = amqp.managementListen;
+  return createManagementListener({
+    port: { ...AMQP_MANAGEMENT, listen, advertise: listen },
+    ports: [...context.listeners.filter(({ name }) => name === "amqp"), { name: "http", listen }],
+    hosts: [listen, advertise, amqp.advertise, ...http.hosts].map(hostNameOf),
+    about: { product: amqp.product, version: amqp.version, release },
+    ...{ sockets, routing, statistics: statistics.cluster, connections: guards.connections },
+  });
 }

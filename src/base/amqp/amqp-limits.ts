@@ -89,8 +89,9 @@ export const amqpLimits = {
   managementGetMessages: 1_000,
   /** The deadline of an import through the management API. */
   managementImportMs: 600_000,
-  /** The consumers that one broker contributes to a list. */
-  listedConsumers: 20_000,
+  /** The consumers that one broker contributes to a list, and the arguments that it shows of each. */
+  listedConsumers: 10_000,
+  listedArgumentsBytes: 256,
   /** The records that a consumer of a stream reads at a time, and holds until it has room for them. */
   streamPortionBytes: MIB / 4,
   /** The time in which the leaders must look up the offsets of a stream. */

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { addressFields } from "../../base/cluster/listener-addresses.js";
 import { systemClock } from "../../base/system-ports.js";
-import { clientsOf, type ListenerRow, listeners } from "../../config/listeners.js";
+import { AMQP_MANAGEMENT, clientsOf, type ListenerRow, listeners } from "../../config/listeners.js";
 import type { BrokerProcess } from "../../local-cluster/broker-process.js";
 import { LocalCluster } from "../../local-cluster/local-cluster.js";
 import { checkPortBase, PORT_BASE } from "../../local-cluster/port-base.js";
@@ -30,6 +30,11 @@ export const devCommand = command({
       describe: "First of three ports for clients; the ports for brokers are 100 higher, and those for HTTP 100 lower",
     },
     ...listenerOptions({ usual: (port) => `on ports ${port} to ${port + BROKERS - 1}`, other: "First of three other ports" }),
+    "amqp-management-port-base": {
+      type: "number",
+      requiresArg: true,
+      describe: `First of three ports for RabbitMQ's management API; implies --amqp. Default: ${AMQP_MANAGEMENT.usualPort}, or free ports with --amqp-port-base`,
+    },
     json: { type: "boolean", default: false, describe: "Print the addresses as JSON when the cluster is ready, for programs" },
     verbose: { type: "boolean", default: false, describe: "Show the whole log of each broker, not only warnings and errors" },
   },
@@ -41,7 +46,8 @@ export const devCommand = command({
   async run(args) {
     surviveClosedOutput();
     const portBase = checkPortBase(args["port-base"]);
-    const served = chosenListeners(args);
+    const managementPortBase = args["amqp-management-port-base"];
+    const served = chosenListeners(managementPortBase === undefined ? args : { ...args, amqp: true });
     const folder = resolve(args.data);
     const startMs = systemClock.monotonicMs();
     const stop = stopRequest();
@@ -59,7 +65,7 @@ export const devCommand = command({
       brokers: BROKERS,
       portBase,
       http: true,
-      ...devListeners(served, process.env),
+      ...devListeners(served, process.env, managementPortBase),
       onLine: (nodeId, line) => {
         const text = args.verbose ? line : warningText(line);
         if (text !== undefined) printMessage(`broker ${nodeId}: ${text}`);
@@ -134,10 +140,12 @@ function reportReady({ cluster, served, folder, tookMs, consoleUrl }: Ready, has
   quire top${flag}
 `);
   for (const listener of served) print(`${clientsOf(listener)} connect with ${listener.connectWith(cluster.listenerAddresses(listener.name))}\n`);
+  const management = cluster.listenerAddresses(AMQP_MANAGEMENT.name).map((each) => `http://${each}/api/`);
+  if (management.length > 0) print(`RabbitMQ's management API is at ${management.join(" ")}\n`);
   print(
     table(
       ["BROKER", "CLIENTS", ...served.map(({ name }) => name.toUpperCase()), "PROCESS"],
-      cluster.brokers.map(({ nodeId, address, pid }) => [nodeId, address, ...Object.values(cluster.listenersOf(nodeId)), pid]),
+      cluster.brokers.map(({ nodeId, address, pid }) => [nodeId, address, ...served.map(({ name }) => cluster.listenersOf(nodeId)[name] ?? ""), pid]),
     ),
   );
   print(`\nData and logs: ${folder}\nCtrl-C stops the cluster.`);

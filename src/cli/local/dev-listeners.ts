@@ -1,14 +1,29 @@
 import { assert } from "../../base/assert.js";
+import { AMQP_MANAGEMENT } from "../../config/listeners.js";
 import { flagOf, isSettingName, variableOf } from "../../config/settings.js";
 import type { LocalClusterOptions } from "../../local-cluster/local-cluster.js";
+import { checkPortBase } from "../../local-cluster/port-base.js";
 import type { ChosenListener } from "../options/listener-options.js";
 import { openFlags } from "./open-settings.js";
 
 /** Returns the options with which the brokers of `quire dev` serve the chosen listeners, and no others. */
-export const devListeners = (chosen: readonly ChosenListener[], environment: NodeJS.ProcessEnv): Pick<LocalClusterOptions, "listenerPortBases" | "flags"> => ({
-  listenerPortBases: Object.fromEntries(chosen.map(({ name, portBase }) => [name, portBase])),
+export const devListeners = (
+  chosen: readonly ChosenListener[],
+  environment: NodeJS.ProcessEnv,
+  managementPortBase?: number,
+): Pick<LocalClusterOptions, "listenerPortBases" | "flags"> => ({
+  listenerPortBases: { ...Object.fromEntries(chosen.map(({ name, portBase }) => [name, portBase])), ...managementPorts(chosen, managementPortBase) },
   flags: [...openFlags(environment, chosen), ...chosen.flatMap((listener) => devFlags(listener, environment))],
 });
+
+/** The management API comes with AMQP. Beside other ports than the usual ones, it takes free ports, so that a second cluster needs no further option. */
+function managementPorts(chosen: readonly ChosenListener[], given: number | undefined): Record<string, number | "free"> {
+  const { name, usualPort } = AMQP_MANAGEMENT;
+  const amqp = chosen.find((listener) => listener.name === "amqp");
+  if (amqp === undefined) return {};
+  if (given !== undefined) return { [name]: checkPortBase(given, `--${name}-port-base`) };
+  return { [name]: amqp.portBase === amqp.usualPort ? usualPort : "free" };
+}
 
 /** A variable of the user wins over the table. */
 const devFlags = ({ name, dev }: ChosenListener, environment: NodeJS.ProcessEnv): string[] =>

@@ -1,5 +1,5 @@
 /** Keeps the brokers of `quire dev` open and on loopback, although the environment or QUIRE_CONFIG holds settings for production. */
-import { isListenerAddress, type ListenerRow } from "../../config/listeners.js";
+import { AMQP_MANAGEMENT, isListenerAddress, type ListenerRow } from "../../config/listeners.js";
 import { flagOf, type SettingName, settingNames, settings, variableOf } from "../../config/settings.js";
 
 /** `LocalCluster` itself sets the addresses on which the brokers listen. */
@@ -8,7 +8,7 @@ const OVERRIDDEN = /^((tls|auth|jwt|audit|security)\.|(advertise|peerAdvertise|j
 /** Returns flags that undo the settings of security and of advertised addresses that `environment` may contain, and turn off all listeners but `served`. */
 export function openFlags(environment: NodeJS.ProcessEnv, served: readonly ListenerRow[] = []): string[] {
   const mayBeSet = (name: SettingName): boolean => environment["QUIRE_CONFIG"] !== undefined || environment[variableOf(name)] !== undefined;
-  const kept = served.map(({ name }) => `${name}.listen`);
+  const kept = served.flatMap(({ name }) => [`${name}.listen`, ...(name === "amqp" ? [AMQP_MANAGEMENT.setting] : [])]);
   const names = settingNames.filter((name) => (OVERRIDDEN.test(name) || isListenerAddress(name)) && !kept.includes(name));
   return names.filter(mayBeSet).map((name) => `--${flagOf(name)}=${openValue(name)}`);
 }

@@ -1,3 +1,4 @@
+import { hostNameOf } from "../../base/address.js";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from "node:http";
 import { fileURLToPath } from "node:url";
@@ -9,7 +10,7 @@ import { type ConsoleSecurity, NO_SECURITY } from "../console-security.js";
 import type { Playground } from "../playground.js";
 import { type BrokerSource, brokerProbes } from "./broker-probes.js";
 import type { HttpProblem } from "./http-problem.js";
-import { hostNameOf, refusalOf } from "./request-rules.js";
+import { refusalOf } from "./request-rules.js";
 import { SECURITY_HEADERS } from "./security-headers.js";
 import { type HttpsOptions, serveHttps } from "./serve-https.js";
 import { serveFile } from "./static-files.js";

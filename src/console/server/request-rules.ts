@@ -5,6 +5,7 @@
  * - The host name must be known. Otherwise, a foreign page whose host name suddenly resolves to this broker (DNS rebinding) could read and change everything.
  * - A request that changes something must come from the page of the same host. Its content type also keeps plain HTML forms from sending it.
  */
+import { hostNameOf } from "../../base/address.js";
 import type { IncomingHttpHeaders } from "node:http";
 import { isIP } from "node:net";
 import { limits } from "../../base/limits.js";
@@ -56,14 +57,6 @@ export function refusalOf(request: RequestHead, rules: RequestRules): HttpProble
 const shown = (header: string | undefined): string => (header === undefined ? "none" : JSON.stringify(header.slice(0, 100)));
 
 const refused = (message: string): HttpProblem => ({ status: 403, message });
-
-/** Returns the host name of a `Host` header or an address, in lower case, without port, brackets and the dot at the end. */
-export const hostNameOf = (host: string): string =>
-  host
-    .replace(/:\d*$/, "")
-    .replace(/^\[(.*)\]$/, "$1")
-    .replace(/\.$/, "")
-    .toLowerCase();
 
 const isKnown = (name: string, { hosts }: RequestRules): boolean => name === "localhost" || isIP(name) !== 0 || (name !== "" && hosts.includes(name));
 

@@ -61,7 +61,7 @@ test("the chart refuses wrong values, and names the remedy", { skip }, async () 
 
 test("each listener that is on gets a port of the brokers and the services, without being known to the chart", { skip }, async () => {
   const flags = [
-    "--set=settings.kafka.listen=0.0.0.0:9092,settings.pigeon.listen=[::]:7070,settings.owl.listen=off,settings.http.listen=0.0.0.0:80,settings.newCluster=true",
+    "--set=settings.kafka.listen=0.0.0.0:9092,settings.pigeon.listen=[::]:7070,settings.owl.listen=off,settings.amqp.managementListen=0.0.0.0:15672,settings.http.listen=0.0.0.0:80,settings.newCluster=true",
   ];
   const objects = parseAllDocuments(await run(template(IMAGE, ...flags))).map((document) => document.toJS());
   const ports: { name: string; port?: number; containerPort?: number }[][] = [
@@ -69,7 +69,7 @@ test("each listener that is on gets a port of the brokers and the services, with
     objects.find((object) => object?.kind === "StatefulSet").spec.template.spec.containers[0].ports,
   ];
   const added = ports.map((list) => list.map(({ name, port, containerPort }) => `${name} ${port ?? containerPort}`).filter((port) => !/ 9[678]01$/.test(port)));
-  assert.deepEqual(added, Array(3).fill(["kafka 9092", "pigeon 7070"]));
+  assert.deepEqual(added, Array(3).fill(["amqp-management 15672", "kafka 9092", "pigeon 7070"]));
 });
 
 test("further settings add to those of the chart, and cannot turn logins off", { skip }, async () => {

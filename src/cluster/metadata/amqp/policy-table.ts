@@ -10,11 +10,12 @@ const re2 = (): typeof Re2 => createRequire(import.meta.url)("re2js");
 
 /** @throws QuireError PRECONDITION_FAILED */
 export function checkPolicyPattern(policy: PolicySpec): void {
-  const problem = problemOf(policy.pattern);
+  const problem = patternProblem(policy.pattern);
   if (problem !== undefined) throw preconditionFailed(`the pattern of ${describeObject("policy", policy)} ${problem}`, policy);
 }
 
-function problemOf(pattern: string): string | undefined {
+/** Returns why a regular expression for names is refused, or undefined. */
+export function patternProblem(pattern: string): string | undefined {
   const { patternLength, patternInstructions } = amqpLimits;
   if (pattern.length > patternLength) return `has ${pattern.length} characters; the limit is ${patternLength}`;
   const { RE2JS, RE2JSException } = re2();

@@ -21,14 +21,18 @@ export const mechanismsOf = (login: SessionLogin): string => (login.hasCertifica
 /** Returns the name of the user. @throws AmqpException; QuireError for a temporary problem */
 export async function logIn(login: SessionLogin, { mechanism, response }: Method<"connection.start-ok">, clientId: string): Promise<string> {
   try {
-    const given = passwordOf(mechanism, response);
-    // An AMQP client cannot leave out its credentials. The default of all clients therefore counts as none, if none would do.
-    if (given === undefined || (given.user === GUEST && given.password === GUEST && !login.isStranger)) await login.logIn(undefined, clientId);
-    else await login.logInWithPassword(given, clientId);
-    return login.current?.user ?? given?.user ?? GUEST;
+    return await logInAs(login, passwordOf(mechanism, response), clientId);
   } catch (thrown) {
     throw isRefusal(thrown) ? refused(`Login was refused using authentication mechanism ${mechanism}: ${thrown.message}`) : thrown;
   }
+}
+
+/** Returns the name of the user. @throws QuireError like `SessionLogin.logIn` */
+export async function logInAs(login: SessionLogin, given: Password | undefined, clientId: string): Promise<string> {
+  // An AMQP client cannot leave out its credentials. The default of all clients therefore counts as none, if none would do.
+  if (given === undefined || (given.user === GUEST && given.password === GUEST && !login.isStranger)) await login.logIn(undefined, clientId);
+  else await login.logInWithPassword(given, clientId);
+  return login.current?.user ?? given?.user ?? GUEST;
 }
 
 /** Logs in again with a newer token or password. @throws AmqpException; QuireError for a temporary problem */

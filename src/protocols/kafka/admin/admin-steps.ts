@@ -1,6 +1,6 @@
 /** The steps that all administrative requests share: bounds, permissions and the audit log. */
 import type { Operation, Resource } from "../../../base/access/access.js";
-import { QuireError, toQuireError } from "../../../base/errors.js";
+import { QuireError } from "../../../base/errors.js";
 import type { Clock } from "../../../base/ports.js";
 import { mapSome } from "../../../routing/map-some.js";
 import type { KafkaCall } from "../server/api.js";
@@ -49,17 +49,4 @@ export async function need(call: KafkaCall, operation: Operation, resource: Reso
   throw new QuireError("PERMISSION_DENIED", `user ${call.caller.principal} may not ${operation} ${object}; an administrator can add a rule or an ACL`, {
     details: { resource },
   });
-}
-
-/** Runs a change, and records it with its outcome. @param object undefined for a request that only validates */
-export async function audited<T>(call: KafkaCall, object: Readonly<Record<string, unknown>> | undefined, change: () => Promise<T>): Promise<T> {
-  let outcome = "OK";
-  try {
-    return await change();
-  } catch (thrown) {
-    outcome = toQuireError(thrown).reason;
-    throw thrown;
-  } finally {
-    if (object !== undefined) call.auditChange(object, outcome);
-  }
 }

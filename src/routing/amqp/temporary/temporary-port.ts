@@ -6,6 +6,7 @@ import type { OpenBytePipe } from "../../../base/byte-pipe.js";
 import type { CallContext } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
+import type { ListedConsumer, ListedConsumers } from "../listed-consumers.js";
 import type { TopologyCall } from "../topology-port.js";
 
 /** The queue from which a channel consumes direct replies. Each reply address begins with this name and a dot. */
@@ -51,6 +52,10 @@ export interface TemporaryQueues {
    * connected brokers know, and never rejects. It must be called however the connection ends.
    */
   openConnection(id: string, evict: (error: QuireError) => void): { end(): Promise<void> };
+  /** The consumers of all queues are here, because the relay is the way to those of other brokers. */
+  readonly consumers: ListedConsumers;
+  /** Asks each broker once. The consumers of a broker that does not answer are missing. */
+  listConsumers(vhost: string | undefined, context: CallContext): Promise<ListedConsumer[]>;
   /** Opens an address for direct replies to a channel. `receive` gets each reply once, and drops it if the client reads too slowly. */
   openReplyAddress(vhost: string, receive: (message: AmqpMessage) => void): ReplyAddress;
   /** Answers a link that another broker has opened. */

@@ -7,6 +7,7 @@ import type { CallContext } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
 import { type DeadLetterRouting, tryDeadLetters } from "../dead-letters/send-dead-letters.js";
+import { type ListedConsumer, ListedConsumers } from "../listed-consumers.js";
 import type { TopologyCall } from "../topology-port.js";
 import { ChosenNames } from "./names/chosen-names.js";
 import type { Lease } from "./names/name-leases.js";
@@ -49,6 +50,7 @@ function partsOf(routing: TemporaryRouting & DeadLetterRouting, stored: StoredTo
 }
 
 class BrokerTemporaryQueues implements TemporaryQueues {
+  readonly consumers = new ListedConsumers();
   readonly #watchers = new Set<BindingWatcher>();
   readonly #parts: TemporaryParts;
   readonly #own: OwnQueues;
@@ -66,7 +68,7 @@ class BrokerTemporaryQueues implements TemporaryQueues {
     this.#remote = new RemoteOwners(this.#parts);
     this.#names = new ChosenNames(this.#parts, (key) => this.#own.evict(key, nameLost(nameOfKey(key))));
     const { grants, leases } = this.#names;
-    this.#guests = new Guests(view, { clock, own: this.#own, grants, leases, find: (address) => this.#findHere(address) });
+    this.#guests = new Guests(view, { clock, own: this.#own, consumers: this.consumers, grants, leases, find: (address) => this.#findHere(address) });
     const followView = (): void => {
       grants.noteElection();
       this.#guests.dropLost();
@@ -145,6 +147,10 @@ class BrokerTemporaryQueues implements TemporaryQueues {
 
   openConnection(id: string, evict: (error: QuireError) => void): { end(): Promise<void> } {
     return this.#own.openConnection(id, evict);
+  }
+
+  async listConsumers(vhost: string | undefined, context: CallContext): Promise<ListedConsumer[]> {
+    return [...this.consumers.of(vhost), ...(await this.#remote.consumers(vhost, context))];
   }
 
   openReplyAddress(vhost: string, receive: (message: AmqpMessage) => void): ReplyAddress {

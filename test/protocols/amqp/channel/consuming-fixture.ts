@@ -7,6 +7,7 @@ import { Consuming } from "../../../../src/protocols/amqp/channel/consuming.js";
 import type { ContentMethod, Method } from "../../../../src/protocols/amqp/codec/methods.js";
 import { replyOf } from "../../../../src/protocols/amqp/reply-codes.js";
 import type { Delivery, DeliverySource, Getter, QueueConsumer, Subscription } from "../../../../src/routing/amqp/amqp-queue.js";
+import { ListedConsumers } from "../../../../src/routing/amqp/listed-consumers.js";
 import { ownSessionCall } from "../../../../src/routing/amqp/own-call.js";
 import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { recordingLogger } from "../../../support/recording-logger.js";
@@ -78,7 +79,10 @@ export function openChannel({ capabilities = ["consumer_cancel_notify"], clientP
     client.reply = reply;
     return { name: "address", close: () => (client.reply = undefined) };
   };
-  const amqp = { topology: { useQueue: async ({ name }: { name: keyof typeof queues }) => queues[name] }, temporary: { openReplyAddress } };
+  const amqp = {
+    topology: { useQueue: async ({ name }: { name: keyof typeof queues }) => queues[name] },
+    temporary: { openReplyAddress, consumers: new ListedConsumers() },
+  };
   const port = {
     ...{ id: 1, vhost: "/", logger: recordingLogger(warnings) },
     routing: { clock, amqp, random: { uuid: () => crypto.randomUUID() } },
@@ -86,10 +90,10 @@ export function openChannel({ capabilities = ["consumer_cancel_notify"], clientP
     get isOpen() {
       return client.failure === "";
     },
-    get isCongested() {
+    get isCongested(): boolean {
       return this.unsentBytes > amqpLimits.unsentDeliveryBytes;
     },
-    get unsentBytes() {
+    get unsentBytes(): number {
       return client.failure === "" ? client.unsentBytes : Number.POSITIVE_INFINITY;
     },
     request: () => ({ call }),

@@ -2,9 +2,12 @@ import { amqpLimits } from "../../../../base/amqp/amqp-limits.js";
 import { onQueue } from "../../../../base/amqp/amqp-permissions.js";
 import { describeObject, preconditionFailed } from "../../../../base/amqp/amqp-refusals.js";
 import { type FieldTable, fieldOf, integerOf } from "../../../../base/amqp/field-table.js";
+import { tableBytes } from "../../../../base/amqp/table-codec.js";
+import { jsonOfTable } from "../../../../base/amqp/table-json.js";
 import { assert } from "../../../../base/assert.js";
 import type { QuireError } from "../../../../base/errors.js";
 import type { AmqpQueue, Delivery, QueueConsumer, Subscription } from "../../../../routing/amqp/amqp-queue.js";
+import type { ListedConsumer } from "../../../../routing/amqp/listed-consumers.js";
 import type { Method } from "../../codec/methods.js";
 import type { ChannelPort } from "../channel-port.js";
 import type { Deliveries } from "./deliveries.js";
@@ -41,6 +44,7 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
   readonly arguments: FieldTable;
   readonly #host: ConsumerHost;
   readonly #noAck: boolean;
+  readonly #prefetch: number;
   readonly #heldMax: number;
   readonly #timeoutMs: number | undefined;
   #subscription: Subscription | undefined;
@@ -48,6 +52,7 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
   /** A cancellation by the queue that has overtaken `basic.consume-ok`. */
   #cancelledEarly: QuireError | undefined;
   #unwatch: (() => void) | undefined;
+  #unlist: (() => void) | undefined;
   #held = 0;
   /** The deliveries since the last `offer` without congestion. */
   #burst = 0;
@@ -61,6 +66,7 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
     this.arguments = method.arguments;
     this.#host = host;
     this.#noAck = method.noAck;
+    this.#prefetch = prefetch;
     this.#heldMax = method.noAck || prefetch === 0 ? amqpLimits.unacknowledgedMessages : prefetch;
     this.#integerArgument("x-priority", Number.NEGATIVE_INFINITY);
     this.#timeoutMs = this.#integerArgument("x-consumer-timeout", 0);
@@ -98,7 +104,9 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
   }
 
   start(): void {
+    const { routing, vhost } = this.#host.port;
     this.#state = "active";
+    this.#unlist = routing.amqp.temporary.consumers.add(vhost, () => this.#describe());
     if (!this.#noAck) this.#host.shared.join(this);
     if (this.#cancelledEarly === undefined) this.offer();
     else this.cancelled(this.#cancelledEarly);
@@ -165,7 +173,18 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
   #leave(state: "cancelled" | "closed"): void {
     this.#state = state;
     this.#unwatch?.();
+    this.#unlist?.();
     this.#host.shared.leave(this);
+  }
+
+  #describe(): ListedConsumer {
+    const { routing, vhost, connection, id } = this.#host.port;
+    const { tag, exclusive, timeoutMs = 0 } = this;
+    return {
+      ...{ queue: { vhost, name: this.queue.spec.name }, tag, noAck: this.#noAck, exclusive, prefetch: this.#prefetch, timeoutMs },
+      ...{ nodeId: routing.view.self, address: connection.address, channel: id, user: connection.user },
+      arguments: tableBytes(this.arguments) <= amqpLimits.listedArgumentsBytes ? jsonOfTable(this.arguments) : {},
+    };
   }
 
   #integerArgument(name: string, min: number): number | undefined {

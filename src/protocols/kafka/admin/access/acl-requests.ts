@@ -1,4 +1,5 @@
 /** DescribeAcls, CreateAcls and DeleteAcls. */
+import { audited } from "../../../../routing/audited.js";
 import type { AccessRule } from "../../../../base/access/access.js";
 import { QuireError } from "../../../../base/errors.js";
 import { accessLimits } from "../../../../base/limits.js";
@@ -8,7 +9,7 @@ import type { CreateAclsRequest, CreateAclsResponse } from "../../protocol/gener
 import type { DeleteAclsRequest, DeleteAclsResponse } from "../../protocol/generated/delete-acls.js";
 import type { DescribeAclsRequest, DescribeAclsResponse } from "../../protocol/generated/describe-acls.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { audited, checkCount, need } from "../admin-steps.js";
+import { checkCount, need } from "../admin-steps.js";
 import { type Outcome, outcomeOf, SUCCESS } from "../refusal.js";
 import { type Acl, aclsOf, matches, PermissionType } from "./acl.js";
 import { creationsOf, deletionsOf, distinctRules } from "./acl-changes.js";

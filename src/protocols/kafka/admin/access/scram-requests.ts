@@ -1,4 +1,5 @@
 /** DescribeUserScramCredentials and AlterUserScramCredentials. */
+import { audited } from "../../../../routing/audited.js";
 import type { SetUser, StoredPassword } from "../../../../cluster/access-info.js";
 import { changeAccess, newestAccess } from "../../../../routing/access.js";
 import { parametersOf } from "../../../../security/logins/scram.js";
@@ -6,7 +7,7 @@ import { ErrorCode } from "../../protocol/error-codes.js";
 import type { AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse } from "../../protocol/generated/alter-user-scram-credentials.js";
 import type { DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse } from "../../protocol/generated/describe-user-scram-credentials.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, audited, checkCount, distinct, need } from "../admin-steps.js";
+import { answerEach, checkCount, distinct, need } from "../admin-steps.js";
 import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
 import { type Alteration, MECHANISMS, verifiersOf } from "./scram-change.js";
 

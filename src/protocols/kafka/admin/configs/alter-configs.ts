@@ -1,10 +1,11 @@
+import { audited } from "../../../../routing/audited.js";
 import { checkTopicName } from "../../../../base/names.js";
 import { newestTopic } from "../../../../routing/newest-topic.js";
 import { updateTopic } from "../../../../routing/topics.js";
 import type { AlterConfigsRequest, AlterConfigsResponse } from "../../protocol/generated/alter-configs.js";
 import type { IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse } from "../../protocol/generated/incremental-alter-configs.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, audited, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
+import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
 import { auditedConfigs, type ConfigEdit, changeOf, replacingEdits } from "./config-change.js";
 import type { ConfigRefusalLog } from "./config-refusal-log.js";

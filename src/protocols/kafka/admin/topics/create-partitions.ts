@@ -1,8 +1,9 @@
+import { audited } from "../../../../routing/audited.js";
 import { checkChosenPlacements } from "../../../../cluster/controller/check-chosen-placements.js";
 import { updateTopic } from "../../../../routing/topics.js";
 import type { CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitionsTopic } from "../../protocol/generated/create-partitions.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, audited, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
+import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { refuse, SUCCESS, shortened } from "../refusal.js";
 import { topicOutcomeOf } from "./topic-outcome.js";
 import { checkPartitionCount, placementsOf } from "./topic-request.js";

@@ -1,10 +1,11 @@
+import { audited } from "../../../../routing/audited.js";
 import { maySee } from "../../../../base/call-context.js";
 import { checkReady, createTopic } from "../../../../routing/topics.js";
 import { ZERO_UUID } from "../../protocol/empty-values.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type { CreatableTopic, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse } from "../../protocol/generated/create-topics.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, audited, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
+import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { auditedConfigs } from "../configs/config-change.js";
 import { defaultsOf, topicEntries } from "../configs/config-entries.js";
 import type { ConfigRefusalLog } from "../configs/config-refusal-log.js";

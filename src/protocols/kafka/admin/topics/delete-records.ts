@@ -1,3 +1,4 @@
+import { audited } from "../../../../routing/audited.js";
 import { QuireError } from "../../../../base/errors.js";
 import { type Offset, offset as toOffset } from "../../../../base/ids.js";
 import { hasRetention } from "../../../../base/topics/cleanup.js";
@@ -8,7 +9,7 @@ import type { Routing } from "../../../../routing/routing.js";
 import { trim } from "../../../../routing/topics.js";
 import type { DeleteRecordsRequest, DeleteRecordsResponse } from "../../protocol/generated/delete-records.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, audited, checkCount, need } from "../admin-steps.js";
+import { answerEach, checkCount, need } from "../admin-steps.js";
 import { outcomeOf, refuse, shortened } from "../refusal.js";
 import { userTopic } from "./user-topic.js";
 

@@ -1,10 +1,11 @@
+import { audited } from "../../../../routing/audited.js";
 import { maySee } from "../../../../base/call-context.js";
 import { checkTopicName } from "../../../../base/names.js";
 import { checkReady, deleteTopic } from "../../../../routing/topics.js";
 import { ZERO_UUID } from "../../protocol/empty-values.js";
 import type { DeletableTopicResult, DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse } from "../../protocol/generated/delete-topics.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
-import { answerEach, audited, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
+import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { refuse, SUCCESS, shortened } from "../refusal.js";
 import { topicOutcomeOf } from "./topic-outcome.js";
 

@@ -3,6 +3,7 @@ import { unpack } from "../../../../base/amqp/packed.js";
 import type { OpenBytePipe } from "../../../../base/byte-pipe.js";
 import type { Clock } from "../../../../base/ports.js";
 import { toOutcome } from "../../../peer-outcome.js";
+import type { ListedConsumers } from "../../listed-consumers.js";
 import type { NameGrants } from "../names/name-grants.js";
 import type { NameLeases } from "../names/name-leases.js";
 import { nameOfKey } from "../names/queue-names.js";
@@ -17,6 +18,7 @@ import type { GuestNotes, Note, QueueAddress } from "./notes.js";
 export interface GuestSessionOptions {
   readonly clock: Clock;
   readonly own: OwnQueues;
+  readonly consumers: ListedConsumers;
   readonly grants: NameGrants;
   readonly leases: NameLeases;
   /** Finds a queue or a reply address. */
@@ -72,6 +74,8 @@ export class GuestSession {
         return this.#queueOf(note).counts;
       case "countAll":
         return [...own.all()].filter(({ queue }) => queue.spec.vhost === note.vhost).map(({ id, queue }) => [id, queue.counts]);
+      case "consumers":
+        return this.#options.consumers.of(note.vhost);
       case "purge":
         return this.#queueOf(note).purge();
       case "touch":

@@ -7,6 +7,7 @@ import type { AmqpQueueSpec } from "../../../../base/amqp/topology.js";
 import type { NodeId } from "../../../../base/ids.js";
 import type { Outcome } from "../../../peer-outcome.js";
 import type { Disposition, QueueCounts } from "../../amqp-queue.js";
+import type { ListedConsumer } from "../../listed-consumers.js";
 import type { ExchangeBinding } from "../temporary-port.js";
 
 /** Requests for names have a link of their own, so that no backlog of messages delays a lease. */
@@ -68,6 +69,7 @@ export type GuestNotes = {
   settle: Exchange<{ readonly tags: readonly number[]; readonly disposition: Disposition }>;
   count: Exchange<AtQueue, QueueCounts>;
   countAll: Exchange<{ readonly vhost: string }, readonly (readonly [id: number, counts: QueueCounts])[]>;
+  consumers: Exchange<{ readonly vhost: string | undefined }, readonly ListedConsumer[]>;
   purge: Exchange<AtQueue, number>;
   touch: Exchange<AtQueue, QueueCounts>;
   delete: Exchange<AtQueue<DeleteOptions>, number>;

@@ -4,6 +4,7 @@ import { AMQP_LEVEL } from "../../../../base/feature-level.js";
 import type { NodeId } from "../../../../base/ids.js";
 import { toRefusal } from "../../../peer-outcome.js";
 import type { QueueCounts } from "../../amqp-queue.js";
+import type { ListedConsumer } from "../../listed-consumers.js";
 import { keyOf, ownerOfReplyName, parseQueueName } from "../names/queue-names.js";
 import { notReady, patienceMs, retries, within } from "../retries.js";
 import type { TemporaryParts } from "../temporary-parts.js";
@@ -59,21 +60,30 @@ export class RemoteOwners {
     });
   }
 
-  async counts(vhost: string, context: CallContext): Promise<(readonly [RemoteQueue, QueueCounts])[]> {
-    const { view, clock } = this.#parts.routing;
-    const ask = async (owner: RemoteOwner | undefined): Promise<(readonly [RemoteQueue, QueueCounts])[]> => {
-      const answer = (await owner?.connect()?.ask({ kind: "countAll", vhost }).catch(ignoreNoAnswer)) ?? [];
+  counts(vhost: string, context: CallContext): Promise<(readonly [RemoteQueue, QueueCounts])[]> {
+    return this.#askAll(context, async (owner) => {
+      const answer = (await owner.connect()?.ask({ kind: "countAll", vhost })) ?? [];
       return answer.flatMap(([id, counts]) => {
-        const queue = owner?.copy.byId.get(id);
+        const queue = owner.copy.byId.get(id);
         return queue === undefined ? [] : [[queue, counts] as const];
       });
-    };
-    const waitMs = patienceMs(this.#parts, context) / 2;
-    return (await Promise.all(view.brokers().map(({ nodeId }) => within(clock, waitMs, ask(this.#ownerOf(nodeId)))))).flatMap((some) => some ?? []);
+    });
+  }
+
+  consumers(vhost: string | undefined, context: CallContext): Promise<ListedConsumer[]> {
+    return this.#askAll(context, async (owner) => (await owner.connect()?.ask({ kind: "consumers", vhost })) ?? []);
   }
 
   close(): void {
     for (const owner of this.#owners.values()) owner.close();
+  }
+
+  /** Leaves out the brokers that do not answer in time. */
+  async #askAll<Item>(context: CallContext, ask: (owner: RemoteOwner) => Promise<readonly Item[]>): Promise<Item[]> {
+    const { view, clock } = this.#parts.routing;
+    const waitMs = patienceMs(this.#parts, context) / 2;
+    const owners = view.brokers().flatMap(({ nodeId }) => this.#ownerOf(nodeId) ?? []);
+    return (await Promise.all(owners.map((owner) => within(clock, waitMs, ask(owner).catch(ignoreNoAnswer))))).flatMap((some) => some ?? []);
   }
 
   #ownerOf(nodeId: NodeId): RemoteOwner | undefined {
