@@ -15,8 +15,8 @@ const BEFORE_KAFKA_LEVEL = /^[a-z0-9._*-]*$/;
 export function isRuleName(resource: Resource, name: string): boolean {
   if (resource === "cluster") return name === "";
   const stem = name.endsWith("*") ? name.slice(0, -1) : name;
-  // Without the colon after its virtual host, a whole name would match nothing. A virtual host has no colon.
-  if ((resource === "exchange" || resource === "queue") && stem === name && !name.includes(":")) return false;
+  // Without the colon after its virtual host, a name would match nothing, or other virtual hosts. A virtual host has no colon.
+  if ((resource === "exchange" || resource === "queue") && name !== "*" && !name.includes(":")) return false;
   if (resource === "vhost" && name.includes(":")) return false;
   const bytesMax = isCoreResource(resource) ? limits.topicNameLength : 2 * amqpLimits.nameBytes + 1;
   return name !== "" && Buffer.byteLength(stem) <= bytesMax && (resource === "topic" ? TOPIC : TEXT).test(stem);

@@ -15,8 +15,8 @@ test("a rule for one virtual host covers no other, and every name has a rule of 
   assert.deepEqual(names, ["/:a%2A", "/:a%252A", "/:a%0A", "/:a%C2%85", "/:a%85"]);
   assert.equal(onExchange("write", { vhost: "/", name: "" }).name, "/:amq.default");
   assert.deepEqual(
-    ["/:orders", "*", "orders"].map((name) => isRuleName("queue", name)),
-    [true, true, false],
+    ["/:orders", "*", "orders", "orders*"].map((name) => isRuleName("queue", name)),
+    [true, true, false, false],
   );
 });
 

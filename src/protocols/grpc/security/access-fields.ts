@@ -56,6 +56,9 @@ export function rulesField(messages: ChangeRulesRequest["add"], field: string): 
     const principal = principalField(message.principal, `${path}.principal`);
     const operation = oneOf([...OPERATIONS, "all" as const], message.operation, `${path}.operation`);
     const resource = oneOf(RESOURCES, message.resource, `${path}.resource`);
+    if (resource === "queue" && message.name !== "*" && !message.name.includes(":")) {
+      refuseField(`${path}.resource`, shown(resource), "that means an AMQP queue, whose name has the form VHOST:NAME; for a queue group, use group");
+    }
     return { principal, deny: message.deny, operation, resource, name: resourceName(resource, message.name, `${path}.name`) };
   });
 }
@@ -64,7 +67,7 @@ function resourceName(resource: AccessRule["resource"], name: string, field: str
   if (isRuleName(resource, name)) return name;
   if (resource === "cluster") return refuseField(field, shown(name), "leave it empty, because the cluster has no name");
   if (resource === "exchange" || resource === "queue")
-    return refuseField(field, shown(name), "use VHOST:NAME such as /:orders, its beginning followed by *, or * alone");
+    return refuseField(field, shown(name), "use VHOST:NAME such as /:orders, with a final * for a prefix, or * alone");
   return refuseField(field, shown(name), `use the name of a ${resource}, the beginning of names followed by *, or * alone for all names`);
 }
 
