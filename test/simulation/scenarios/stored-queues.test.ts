@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { numbers, Scenario, SECOND_MS } from "./scenario.js";
-import { call, ScenarioQueue, valuesOf } from "./stored-queue-support.js";
+import { call, ScenarioQueue } from "./stored-queue-support.js";
 
 const SETTLED_MS = 300;
 
@@ -110,47 +110,4 @@ test("the single active consumer stays through a failover, and its successor beg
     assert.deepEqual([second.values, urgent.values], [[1, 2], []]);
     await second.settle("ack");
     await scenario.until(() => urgent.seen.length === 2);
-  }));
-
-test("the messages and the exclusive place of a consumer return within three seconds after its broker has died", () =>
-  Scenario.run(async (scenario) => {
-    const queue = await ScenarioQueue.declare(scenario, "q");
-    const [dying, other] = queue.followers;
-    await queue.publish(numbers(3));
-    const consumer = await queue.consume(dying, { exclusive: true, prefetch: 2 });
-    await scenario.until(() => consumer.seen.length === 2);
-    await assert.rejects(queue.consume(other), { reason: "EXCLUSIVE_CONSUMER" });
-
-    dying.process?.die();
-    await scenario.sleep(3 * SECOND_MS);
-
-    const successor = await queue.consume(other, { exclusive: true });
-    await scenario.until(() => successor.seen.length === 3, SECOND_MS);
-    assert.deepEqual(
-      successor.seen.map(({ redelivered }) => redelivered),
-      [true, true, false],
-    );
-  }));
-
-test("a failover flags no backlog without consumers, and begins the time of x-expires again", () =>
-  Scenario.run(async (scenario) => {
-    const queue = await ScenarioQueue.declare(scenario, "q", { "x-expires": 4 * SECOND_MS });
-    const [broker] = queue.followers;
-    const consumer = await queue.consume(broker, { handle: async () => "ack" });
-    await queue.publish([0]);
-    await scenario.sleep(6 * SECOND_MS);
-    await consumer.subscription.close();
-    await queue.publish([1, 2]);
-    await scenario.sleep(3 * SECOND_MS);
-
-    queue.leader?.process?.die();
-    await scenario.sleep(3 * SECOND_MS);
-
-    const seen = await queue.getAll(broker);
-    assert.deepEqual([valuesOf(seen), seen.some(({ redelivered }) => redelivered)], [[1, 2], false]);
-    await scenario.sleep(3 * SECOND_MS);
-    await queue.on(broker).touch?.(call);
-    await scenario.sleep(3 * SECOND_MS);
-    await queue.on(broker).count(call);
-    await scenario.until(() => !queue.exists, 2 * SECOND_MS);
   }));

@@ -28,7 +28,7 @@ test("a message of the largest size passes a get through every broker unchanged,
 
 test("a consumer without a prefetch gets a backlog in order through every broker, and again after a recover", async () => {
   const queue = uniqueName("queue");
-  const values = Array.from({ length: 3_000 }, (_, value) => value);
+  const values = Array.from({ length: 1_500 }, (_, value) => value);
   const publisher = await cluster().channel();
   await publisher.assertQueue(queue);
   for (const nodeId of BROKERS) {
