@@ -262,7 +262,8 @@ class RelayedWork implements Work {
     const nowMs = this.#routing.clock.monotonicMs();
     // A lease that was long on its way may have ended. One of an overdue leader may find its room taken.
     const isValid = !this.#held.hasEndedUnreceived(lease) && link.isConfirmed(nowMs);
-    if (!isValid || !this.#isOpen || (lease.offsets.length > taker.room && taker.takesSurplus !== true)) return this.#giveBack(lease, "release");
+    const isRefused = taker.takesSurplus === true ? !this.#isOpen : !this.#isOpen || lease.offsets.length > taker.room;
+    if (!isValid || isRefused) return this.#giveBack(lease, "release");
     this.#held.add(lease, link);
     this.#links.served(link, lease);
     this.#outflow.sent(lease.offsets.length, lease.records.length);

@@ -112,7 +112,8 @@ export class GroupLeases {
     const { partition, group } = this.#parts;
     const id = this.#nextId();
     const { workerId: worker, leaseMs } = taker;
-    const waits = draft.mustWait || isStrict(group.info.settings);
+    const waits = isStrict(group.info.settings);
+    const isHeldBack = waits || draft.mustWait;
     const deliver = (refused: readonly number[]): void => {
       taker.reserve(-draft.offsets.length, -draft.bytes);
       if (refused.length === draft.offsets.length) return;
@@ -129,11 +130,11 @@ export class GroupLeases {
     else if (!waits) deliver(NONE);
     const { view, nowMs, clock } = partition.services;
     const time = group.info.settings.rateMax > 0 && view.featureLevel >= RATE_MEMORY_LEVEL && { startMs: nowMs() || clock.wallMs() };
-    this.#write({ kind: "grant", group: group.info.id, lease: id, worker, leaseMs, ...draft.sorted(), ...time }, waits, (outcome) => {
+    this.#write({ kind: "grant", group: group.info.id, lease: id, worker, leaseMs, ...draft.sorted(), ...time }, isHeldBack, (outcome) => {
       const refused = outcome instanceof Error ? draft.offsets : outcome.refused;
       // A lost lease would close an AMQP channel, although the queue has only dropped the message a moment too late.
       const why = group.info.amqp === undefined ? "lost" : "cancelled";
-      if (waits) deliver(refused);
+      if (isHeldBack) deliver(refused);
       else if (refused.length > 0 && !(outcome instanceof Error)) taker.revoke({ partition: partition.partition, leaseId: id, offsets: refused }, why);
       if (this.#followers === followers) this.#followers = undefined;
       if (followers !== undefined) for (const run of followers) run();

@@ -40,6 +40,9 @@ interface SavedGroup {
   readonly amqp?: SavedAmqpGroup;
 }
 
+/** The dead letters of an AMQP queue that may wait for their exchange. */
+const DYING_MAX = queueLimits.triedBytesPerPartition / JOB_BYTES;
+
 /** The number of offsets that a search passes over at once if all their unfinished jobs are running. */
 const STRIDE = 1_024;
 
@@ -79,7 +82,7 @@ export class GroupState {
   /** Whether so many jobs have a history that no further ones may begin. */
   get isFull(): boolean {
     // A consumer with a large prefetch may hold all requeued messages, which must not stop the others.
-    if (this.amqp !== undefined) return this.tried.dying * JOB_BYTES >= queueLimits.triedBytesPerPartition || this.tried.bytes >= amqpLimits.requeuedBytes;
+    if (this.amqp !== undefined) return this.tried.dying >= DYING_MAX || this.tried.bytes >= amqpLimits.requeuedBytes;
     return this.tried.bytes + this.dead.holdingBytes >= queueLimits.triedBytesPerPartition;
   }
 
