@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { tableOfJson } from "../../../src/base/amqp/table-json.js";
 import type { AmqpQueueSpec } from "../../../src/base/amqp/topology.js";
-import type { AmqpRouting } from "../../../src/routing/amqp/amqp-routing.js";
 import type { AmqpQueue } from "../../../src/routing/amqp/amqp-queue.js";
+import type { AmqpRouting } from "../../../src/routing/amqp/amqp-routing.js";
 import type { TopologyCall } from "../../../src/routing/amqp/topology-port.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import type { Scenario } from "./scenario.js";

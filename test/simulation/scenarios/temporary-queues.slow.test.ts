@@ -154,6 +154,18 @@ test("a broker that stops frees its names at once", () =>
     assertBetween(scenario.nowMs - stoppedMs, 0, 1.5 * SECOND_MS);
   }));
 
+test("a dead letter that a full queue on another broker refuses arrives when that queue has room", () =>
+  Scenario.run(async (scenario) => {
+    const [first, second] = connectToAll(scenario);
+    await second.declare("full", SHARED, { "x-max-length": 1, "x-overflow": "reject-publish" });
+    await first.declare("source", SHARED, { "x-message-ttl": 0, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "full" });
+    for (const value of [1, 2, 3]) await first.publish("", "source", value);
+    await scenario.sleep(SECOND_MS);
+    const consumer = await second.consume("full");
+    await scenario.until(() => consumer.values.length === 3);
+    assert.deepEqual(consumer.values, [1, 2, 3]);
+  }));
+
 test("a stored queue sends dead letters into a temporary queue of a broker that its leader has never asked", () =>
   Scenario.run(async (scenario) => {
     const [first, owner] = connectToAll(scenario);

@@ -1,6 +1,6 @@
 import type { AmqpMessage } from "../../../base/amqp/message.js";
 import type { AmqpName, AmqpQueueSpec, QueueRules } from "../../../base/amqp/topology.js";
-import type { QueueConsumer } from "../amqp-queue.js";
+import { NO_REFUSALS, type QueueConsumer } from "../amqp-queue.js";
 import { ownSessionCall } from "../own-call.js";
 import { keyOf, makeReplyName } from "./names/queue-names.js";
 import { MemoryQueue } from "./queue/memory-queue.js";
@@ -32,7 +32,7 @@ export class ReplyAddresses {
       if (this.#queues.delete(keyOf(spec))) queue.end();
     };
     const options = { spec, rules: RULES, ownerConnection: undefined, ownerNodeId: routing.view.self, clock: routing.clock, budget };
-    const queue: MemoryQueue = new MemoryQueue({ ...options, sendLetters: async () => new Set(), unused: async () => close() });
+    const queue: MemoryQueue = new MemoryQueue({ ...options, sendLetters: async () => NO_REFUSALS, unused: async () => close() });
     const deliver: QueueConsumer["deliver"] = (deliveries) => {
       void subscription.settle(deliveries, "ack");
       for (const { message } of deliveries) receive(message);

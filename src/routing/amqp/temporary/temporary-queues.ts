@@ -5,8 +5,9 @@ import type { AmqpName, AmqpQueueSpec } from "../../../base/amqp/topology.js";
 import type { OpenBytePipe } from "../../../base/byte-pipe.js";
 import type { CallContext } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
+import type { Routing } from "../../routing.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
-import { type DeadLetterRouting, tryDeadLetters } from "../dead-letters/send-dead-letters.js";
+import { tryDeadLetters } from "../dead-letters/send-dead-letters.js";
 import { type ListedConsumer, ListedConsumers } from "../listed-consumers.js";
 import type { TopologyCall } from "../topology-port.js";
 import { ChosenNames } from "./names/chosen-names.js";
@@ -21,14 +22,13 @@ import { RemoteOwners } from "./relay/remote-owners.js";
 import { RemoteQueue } from "./relay/remote-queue.js";
 import { ReplyAddresses } from "./reply-addresses.js";
 import { retries, within } from "./retries.js";
-import type { TemporaryParts, TemporaryRouting } from "./temporary-parts.js";
+import type { TemporaryParts } from "./temporary-parts.js";
 import type { BindingWatcher, ExchangeBinding, ReplyAddress, StoredTopology, TemporaryBinding, TemporaryQueues } from "./temporary-port.js";
 
 /** `routing.amqp` need not exist yet. */
-export const createTemporaryQueues = (routing: TemporaryRouting & DeadLetterRouting, stored: StoredTopology): TemporaryQueues =>
-  new BrokerTemporaryQueues(routing, stored);
+export const createTemporaryQueues = (routing: Routing, stored: StoredTopology): TemporaryQueues => new BrokerTemporaryQueues(routing, stored);
 
-function partsOf(routing: TemporaryRouting & DeadLetterRouting, stored: StoredTopology, watchers: ReadonlySet<BindingWatcher>): TemporaryParts {
+function partsOf(routing: Routing, stored: StoredTopology, watchers: ReadonlySet<BindingWatcher>): TemporaryParts {
   let start: string | undefined;
   return {
     routing,
@@ -60,7 +60,7 @@ class BrokerTemporaryQueues implements TemporaryQueues {
   readonly #guests: Guests;
   readonly #unwatch: (() => void)[];
 
-  constructor(routing: TemporaryRouting & DeadLetterRouting, stored: StoredTopology) {
+  constructor(routing: Routing, stored: StoredTopology) {
     const { view, clock } = routing;
     this.#parts = partsOf(routing, stored, this.#watchers);
     this.#own = new OwnQueues(this.#parts);

@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { textField } from "../../../../src/base/amqp/field-table.js";
 import type { MessageProperties } from "../../../../src/base/amqp/message.js";
 import type { QueueRules } from "../../../../src/base/amqp/topology.js";
+import { QuireError } from "../../../../src/base/errors.js";
 import { nodeId } from "../../../../src/base/ids.js";
 import { KIB, MIB } from "../../../../src/base/limits.js";
 import type { Delivery, Disposition } from "../../../../src/routing/amqp/amqp-queue.js";
@@ -25,9 +26,9 @@ function fixture(rules: Partial<QueueRules> = {}, { autoDelete = false, budget =
     rules: { type: "classic", overflow: "drop-head", priorityMax: 0, singleActiveConsumer: false, ...rules },
     ...{ ownerConnection: undefined, ownerNodeId: nodeId(1), clock, budget },
     async sendLetters(letters) {
-      if (state.isTargetFull) return new Set(letters);
+      if (state.isTargetFull) return new Map(letters.map((_letter, position) => [position, new QuireError("QUEUE_FULL", "full")]));
       state.dead.push(...letters.map((letter) => `${numberOf(letter)} ${letter.reason}`));
-      return new Set();
+      return new Map();
     },
     async unused() {
       state.isDeleted = true;

@@ -4,13 +4,14 @@ import type { DeathReason } from "../../../../base/amqp/death-reason.js";
 import type { Clock } from "../../../../base/ports.js";
 import { delay } from "../../../../base/waiting.js";
 import { toRefusal } from "../../../peer-outcome.js";
+import type { Refusals } from "../../amqp-queue.js";
 import type { DyingMessage } from "../../dead-letters/send-dead-letters.js";
 import type { MemoryShare } from "./memory-budget.js";
 import { unpackMessage } from "./packed-message.js";
 import type { Entry } from "./waiting-messages.js";
 
-/** Resolves with the letters that a target has refused. @throws QuireError */
-export type SendLetters = (letters: readonly DyingMessage[]) => Promise<{ has(letter: DyingMessage): boolean }>;
+/** @throws QuireError */
+export type SendLetters = (letters: readonly DyingMessage[]) => Promise<Refusals>;
 
 /**
  * Sends the dead letters of one queue in order, and repeats those that a target refuses. They count in the queue's memory until then, so a full target
@@ -56,7 +57,7 @@ export class DyingMessages {
     const { send, clock } = this.#parts;
     for (let letters = all; ; await delay(clock, temporaryLimits.deadLetterRetryMs)) {
       const refused = await send(letters).catch((thrown: unknown) => void toRefusal(thrown));
-      letters = letters.filter((letter) => refused?.has(letter) ?? true);
+      letters = letters.filter((_letter, position) => refused?.has(position) ?? true);
       if (letters.length === 0 || this.#hasEnded) return;
     }
   }
