@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ConfirmChannel, GetMessage, Options } from "amqplib";
+import type { ConfirmChannel, GetMessage, Message, Options } from "amqplib";
 import { sharedCluster, uniqueName } from "../../support/amqp/amqp-cluster.js";
 import { until } from "../../support/until.js";
 
@@ -28,7 +28,7 @@ async function receive(channel: ConfirmChannel, queue: string, count: number): P
 }
 
 const bodiesOf = (messages: readonly GetMessage[]): string => messages.map(({ content }) => content).join("");
-const deathsOf = ({ properties }: GetMessage) => properties.headers?.["x-death"]?.map(({ queue, reason, count }) => [queue, reason, count]);
+const deathsOf = ({ properties }: Message) => properties.headers?.["x-death"]?.map(({ queue, reason, count }) => [queue, reason, count]);
 
 test("messages pass a chain of TTL queues in order, and carry their history", async () => {
   const channel = await cluster().channel();
@@ -54,7 +54,7 @@ test("a rejected message may return through a retry queue again and again", asyn
   await send(channel, work, "a");
   const deaths = await new Promise((resolve) => {
     void channel.consume(work, (message) => {
-      const seen = message && deathsOf(message as GetMessage);
+      const seen = message && deathsOf(message);
       if (seen?.[0]?.[2] === 2) resolve(seen);
       else if (message !== null) channel.reject(message, false);
     });

@@ -17,6 +17,8 @@ const REASONS: Readonly<Record<DeadReason, string>> = {
   lost: "its workers died",
   expired: "expired",
   unreadable: "unreadable",
+  maxlen: "over the length limit",
+  delivery_limit: "over the delivery limit",
 };
 
 function ErrorText({ error }: { readonly error: string | undefined }) {

@@ -270,7 +270,8 @@ export class WriteQueue {
   #removeOverflow(parts: readonly Part[], overflow: Uint8Array, error: QuireError): void {
     let first = 0;
     for (const part of parts) {
-      const flags = overflow.subarray(first, (first += part.batch.recordCount));
+      const flags = overflow.subarray(first, first + part.batch.recordCount);
+      first += flags.length;
       if (!flags.includes(1) || !this.#parts.has(part)) continue;
       if (part.onOverflow === undefined || !flags.includes(0)) this.#settle(part, error);
       else {

@@ -14,6 +14,27 @@ import { AT, fixture } from "../../fixture.js";
 const GROUP = 1;
 const TURNS = 12;
 
+function fakeConsumer() {
+  const leases: LeaseDelivery[] = [];
+  const consumer: Taker & { room: number } = {
+    ...{ workerId: "consumer", description: "", leaseMs: 40_000_000, room: 0 },
+    ...{ revoke() {}, remind() {}, waiting() {}, end() {} },
+    reserve(jobs) {
+      consumer.room -= jobs;
+    },
+    deliver(lease) {
+      consumer.room -= lease.offsets.length;
+      leases.push(lease);
+    },
+  };
+  return { consumer, leases };
+}
+
+function bodiesOf({ records, offsets }: LeaseDelivery): string[] {
+  const { ends } = recordCodec.layout(records, offsets.length);
+  return offsets.map((_, at) => String(recordCodec.decode(records.subarray(ends[at - 1] ?? 0)).value));
+}
+
 /** The group of an AMQP queue on a leader that commits at once, with a consumer that takes only what the test allows. */
 export async function amqpGroup(rules: Partial<QueueRules>) {
   let queues = new Queues();
@@ -63,21 +84,8 @@ export async function amqpGroup(rules: Partial<QueueRules>) {
     return refusal;
   };
 
-  const leases: LeaseDelivery[] = [];
-  const consumer: Taker & { room: number } = {
-    ...{ workerId: "consumer", description: "", leaseMs: 40_000_000, room: 0 },
-    ...{ revoke() {}, remind() {}, waiting() {}, end() {} },
-    reserve: (jobs) => void (consumer.room -= jobs),
-    deliver(lease) {
-      consumer.room -= lease.offsets.length;
-      leases.push(lease);
-    },
-  };
+  const { consumer, leases } = fakeConsumer();
   dataPlane.queues.queue(GROUP).attach(consumer);
-  const bodiesOf = ({ records, offsets }: LeaseDelivery): string[] => {
-    const { ends } = recordCodec.layout(records, offsets.length);
-    return offsets.map((_, at) => String(recordCodec.decode(records.subarray(ends[at - 1] ?? 0)).value));
-  };
   const dispatcher = () => dataPlane.queues.dispatcher(GROUP, 0);
   const giveRoom = (room: number): Promise<void> => {
     consumer.room = room;
