@@ -26,6 +26,7 @@ export class HttpConnection implements ProtocolConnection {
   #phaseMs = 0;
   #handled: Promise<void> | undefined;
   #budgetBytes = 0;
+  #hasFailed = false;
 
   constructor(accepted: AcceptedSocket, budget: RequestBudget) {
     this.#accepted = accepted;
@@ -48,7 +49,7 @@ export class HttpConnection implements ProtocolConnection {
       .then((given) => this.#send(response, given))
       .catch((thrown: unknown) => {
         const refusal = answerOfError(thrown);
-        if (refusal.status === 500) this.#accepted.failed(thrown);
+        if (refusal.status === 500) this.#report(thrown);
         this.#send(response, refusal);
       })
       .finally(() => this.#budget.release(this.#budgetBytes));
@@ -69,9 +70,14 @@ export class HttpConnection implements ProtocolConnection {
   }
 
   close(error?: Error): void {
-    const { socket, failed } = this.#accepted;
-    if (error !== undefined && !socket.destroyed) failed(error);
+    const { socket } = this.#accepted;
+    if (error !== undefined && !socket.destroyed) this.#report(error);
     socket.destroy();
+  }
+
+  #report(error: unknown): void {
+    if (!this.#hasFailed) this.#accepted.failed(error);
+    this.#hasFailed = true;
   }
 
   #enter(phase: "handling" | "body" | "answered"): void {
