@@ -42,8 +42,11 @@ export async function planAmqp(quire: Quire, saved: AmqpBackup, queues: readonly
   const savedExchanges = new Set(saved.exchanges.map(keyOfName));
   const exists = (at: AmqpName): boolean => isBuiltIn(at) || hasExchange.has(keyOfName(at)) || savedExchanges.has(keyOfName(at));
   const hasSource = ({ vhost, source }: AmqpBackup["bindings"][number]): boolean => exists({ vhost, name: source });
+  const restored = new Set(queues.map(keyOfName));
   const losesDeadLetters = (queue: PlannedQueue): boolean => {
-    const { deadLetterExchange: name } = queueRulesOf(unpack(queue).arguments);
+    const { deadLetterExchange: name, deadLetterRoutingKey: key } = queueRulesOf(unpack(queue).arguments);
+    // The default exchange leads to the queue that the key names.
+    if (name === "" && key !== undefined) return ![topics, restored].some((known) => known.has(keyOfName({ vhost: queue.vhost, name: key })));
     return name !== undefined && !hasExchange.has(keyOfName({ vhost: queue.vhost, name }));
   };
   return {

@@ -18,7 +18,11 @@ export interface MeteredQueue extends Pick<LocalQueue, "info" | "hasDemand"> {
   readonly takers: readonly unknown[];
   readonly dispatchers: ReadonlyMap<
     number,
-    Leadership & { readonly partition: { readonly isLed: boolean }; readonly state: { readonly unusedSinceMs?: number } }
+    Leadership & {
+      readonly partition: { readonly isLed: boolean };
+      readonly state: { readonly unusedSinceMs?: number };
+      readonly consumers?: { readonly count: number } | undefined;
+    }
   >;
 }
 
@@ -75,11 +79,13 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
     // The unwritten dead letters of an AMQP queue are only on their way to its exchange.
     const dead = (jobs?.dead ?? 0) - (queue.info.amqp === undefined ? 0 : (jobs?.unwrittenDeadLetters ?? 0));
     const unusedSinceMs = led.reduce((first, { state }) => Math.min(first, state.unusedSinceMs || first), Number.POSITIVE_INFINITY);
+    // A worker that uses Take has no connection. It shows only while it holds jobs or waits for some.
+    const workers = Math.max(queue.takers.length, jobs?.workers.length ?? 0, Number(queue.hasDemand));
     const report: QueueGroupReport = {
       ...{ id: queue.info.id, partitions: jobs?.partitions.length ?? 0 },
       ...{ waiting, delayed, running, retrying, dead, oldestWaitingMs, heldKeys, fullPartitions },
-      // A worker that uses Take has no connection. It shows only while it holds jobs or waits for some.
-      workers: Math.max(queue.takers.length, jobs?.workers.length ?? 0, Number(queue.hasDemand)),
+      // An AMQP channel that only gets single messages, or has cancelled its consumer, is no consumer.
+      workers: queue.info.amqp === undefined ? workers : led.reduce((most, { consumers }) => Math.max(most, consumers?.count ?? 0), 0),
       ...counters.recent(nowMs),
       ...(Number.isFinite(unusedSinceMs) && { unusedSinceMs }),
     };

@@ -45,7 +45,7 @@ function amqpLines({ vhosts, policies, exchanges, queues, bindings, paused }: Re
   const others = [plural(vhosts, "virtual host"), plural(policies, "policy", "policies"), plural(exchanges, "exchange"), plural(queues, "queue")];
   const held = paused.map(
     ({ name, topic, group }) =>
-      `AMQP queue ${printable(name)} stays paused, because its dead-letter exchange is missing. When that has its queues, run: quire queue resume ${group} --topic ${topic}`,
+      `AMQP queue ${printable(name)} stays paused, because its dead letters have no destination. When they have one, run: quire queue resume ${group} --topic ${topic}`,
   );
   return [`Of AMQP: ${others.join(", ")} and ${plural(bindings, "binding")}.`, ...held];
 }

@@ -49,7 +49,7 @@ function references(file: DefinitionsFile): (list: ListName, entry: Entry) => Pl
   }
   const topicPermissions = groupBy(file.topic_permissions, ({ user, vhost }) => keyOf("permissions", user, vhost));
   return (list, entry) => {
-    const keys = "vhost" in entry ? [keyOf("vhosts", entry.vhost)] : [];
+    const keys = "vhost" in entry ? [keyOf("vhosts", String(entry.vhost))] : [];
     const limiting: Placed[] = [];
     if (list === "permissions") {
       const { user, vhost } = entry as FileEntry<"permissions">;

@@ -25,6 +25,8 @@ export class LoginFixture {
   readonly metrics = new MemoryMetrics();
   readonly audited: AuditEvent[] = [];
   readonly warnings: string[] = [];
+  /** The commands that `logins` has sent to the controller. */
+  readonly proposed: SetUser[] = [];
   readonly logins: Logins;
   /** Stands for the request to the controller. */
   catchUp = async (): Promise<boolean> => true;
@@ -33,6 +35,7 @@ export class LoginFixture {
     this.logins = new Logins({
       view: this.view,
       catchUp: () => this.catchUp(),
+      setUser: async (command) => void this.proposed.push(command),
       administrators: ["root", "oidc:boss"],
       jwt: { issuer: "", audience: "quire", keysUrl: "", userClaim: "sub", rolesClaim: "groups", missingRoles: "unknown", ...jwt },
       clock: this.clock,

@@ -22,9 +22,15 @@ interface TopicNumbers {
   readonly traffic: { readonly recordsIn: number; readonly recordsOut: number } | undefined;
 }
 
+interface ClusterNumbers {
+  readonly snapshot: { readonly queues: readonly GroupNumbers[]; readonly topics: ReadonlyMap<string, TopicNumbers> };
+}
+
 /** The part of the broker's `Statistics` that has the numbers of stored queues. All requests share its snapshot. */
 export interface QueueStatistics {
-  cluster(): Promise<{ readonly snapshot: { readonly queues: readonly GroupNumbers[]; readonly topics: ReadonlyMap<string, TopicNumbers> } }>;
+  cluster(): Promise<ClusterNumbers>;
+  /** Returns the previous snapshot without waiting. */
+  latest?(): ClusterNumbers | undefined;
 }
 
 export interface QueueSelection {
@@ -33,8 +39,8 @@ export interface QueueSelection {
   readonly matches?: (name: string) => boolean;
 }
 
-/** A broker that does not answer must not hold up the list. */
-const TEMPORARY_COUNTS_MS = 1_000;
+/** The wait for new numbers. A slow broker must not hold up the list, because Flower gives up after two seconds. */
+const NUMBERS_WAIT_MS = 1_000;
 
 const UNKNOWN: AmqpQueueStatus = {
   ...{ nodeId: undefined, ready: undefined, unacknowledged: undefined, delayed: undefined, consumers: undefined },
@@ -75,17 +81,26 @@ async function readNumbers(
   queues: readonly AmqpQueue[],
   context: CallContext,
 ): Promise<(queue: AmqpQueue) => Partial<AmqpQueueStatus>> {
-  const [{ snapshot }, temporary] = await Promise.all([statistics.cluster(), countTemporary(routing, queues, context)]);
-  const groups = new Map(snapshot.queues.map((group) => [group.info.id, group]));
+  const [numbers, temporary] = await Promise.all([clusterNumbers(routing, statistics), countTemporary(routing, queues, context)]);
+  const groups = new Map(numbers?.snapshot.queues.map((group) => [group.info.id, group]));
   return (queue) => {
     if (queue.kind === "temporary") return { ...temporary.get(queue), nodeId: queue.ownerNodeId };
-    const { leaders = new Set<NodeId>(), traffic } = snapshot.topics.get(queue.topic ?? "") ?? {};
+    const { leaders = new Set<NodeId>(), traffic } = numbers?.snapshot.topics.get(queue.topic ?? "") ?? {};
     const ofTopic = { nodeId: leaders.size === 1 ? [...leaders][0] : undefined, publishedPerSecond: traffic?.recordsIn };
     if (queue.kind === "stream") return { ...ofTopic, deliveredPerSecond: traffic?.recordsOut };
     const group = groups.get(routing.view.amqp.queue(queue.spec)?.group ?? 0);
     return group === undefined || group.unreportedPartitions > 0 ? ofTopic : { ...ofTopic, ...statusOfGroup(group) };
   };
 }
+
+const clusterNumbers = ({ clock }: Routing, statistics: QueueStatistics): Promise<ClusterNumbers | undefined> =>
+  new Promise((resolve, reject) => {
+    const timer = clock.after(NUMBERS_WAIT_MS, () => resolve(statistics.latest?.()));
+    statistics
+      .cluster()
+      .then(resolve, reject)
+      .finally(() => timer.cancel());
+  });
 
 const statusOfGroup = ({ waiting, retrying, running, delayed, workers, donePerSecond = 0, failedPerSecond = 0 }: GroupNumbers): Partial<AmqpQueueStatus> => ({
   ...{ ready: waiting + retrying, unacknowledged: running, delayed, consumers: workers },
@@ -94,7 +109,7 @@ const statusOfGroup = ({ waiting, retrying, running, delayed, workers, donePerSe
 
 async function countTemporary({ amqp, clock }: Routing, queues: readonly AmqpQueue[], context: CallContext): Promise<ReadonlyMap<AmqpQueue, QueueCounts>> {
   const vhosts = new Set(queues.flatMap(({ kind, spec }) => (kind === "temporary" ? spec.vhost : [])));
-  const remainingMs = countdown(clock, Math.min(TEMPORARY_COUNTS_MS, context.remainingMs()));
+  const remainingMs = countdown(clock, Math.min(NUMBERS_WAIT_MS, context.remainingMs()));
   const counts = await Promise.all([...vhosts].map((vhost) => amqp.temporary.counts(vhost, { ...context, remainingMs })));
   return new Map(counts.flatMap((each) => [...each]));
 }

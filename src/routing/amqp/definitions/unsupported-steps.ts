@@ -8,7 +8,7 @@ const COMPONENTS: ReadonlyMap<string, readonly [kind: string, reason: string]> =
   ["federation-upstream", ["federation upstream", FEDERATION]],
   ["federation-upstream-set", ["federation upstream set", FEDERATION]],
   ["operator_policy", ["operator policy", "Quire has no operator policies, so its limits do not apply; add them to the ordinary policies"]],
-  ["vhost-limits", ["vhost limits", "Quire has no limits for a virtual host; quire quota set limits users"]],
+  ["vhost-limits", ["vhost parameter", "Quire has no limits for a virtual host; quire quota set limits users"]],
 ]);
 
 /** Every export has these, and they configure nothing. */
