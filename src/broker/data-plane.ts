@@ -51,8 +51,8 @@ import { proposeTrim, trim, untilMarked } from "./retention/trim.js";
 import { LocalTransactions } from "./transactions/local-transactions.js";
 import type { TransactionOptions } from "./transactions/transaction-services.js";
 import { InflightBytes } from "./write/inflight-bytes.js";
-import type { ProduceAdmission } from "./write/produce-admission.js";
 import { checkRoom, type ProduceOptions, produce } from "./write/produce.js";
+import type { ProduceAdmission } from "./write/produce-admission.js";
 import { produceInTransaction } from "./write/produce-in-transaction.js";
 
 export interface DataPlaneOptions extends ModuleServices, QueueOptions, TransactionOptions {

@@ -11,7 +11,7 @@ import { planRestore } from "../../src/backup/restore-plan.js";
 import { pointOf } from "../../src/backup/restore-point.js";
 import { runRestore } from "../../src/backup/run-restore.js";
 import { limits, MIB } from "../../src/base/limits.js";
-import { bytes, type Quire, type Topic } from "../../src/client/index.js";
+import { bytes, connect, type Quire, type Topic } from "../../src/client/index.js";
 import { MemoryStore } from "../object-store/memory-store.js";
 import { STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
@@ -73,7 +73,7 @@ test("Send, Transact and a client with one address write large records", async (
   send.send({ topic: topic.name, records: [{ value: VALUE, job: { priority: 1 } }] });
   assert.equal((await send.next()).error, null);
   await stubs.ask("TransactionService.Transact", { topics: [{ topic: topic.name, records: [{ value: VALUE }] }] });
-  const tunnelled = await cluster.brokers.connect({ brokers: [other], direct: false });
+  await using tunnelled = await connect({ brokers: [other], direct: false });
   await tunnelled.topic(topic.name, { serializer: bytes }).send(VALUE);
 
   assert.deepEqual(await digestsIn(tunnelled, topic.name), [VALUE, VALUE, VALUE].map(digest));
@@ -132,8 +132,8 @@ test("the reader and the worker of a released client stop at a large record, and
 }, async () => {
   const { topic, other } = await create("released");
   await topic.send(VALUE);
-  const { connect } = await import(pathToFileURL((released as { client: string }).client).href);
-  await using quire: Quire = await connect({ brokers: [other] });
+  const client = await import(pathToFileURL((released as { client: string }).client).href);
+  await using quire: Quire = await client.connect({ brokers: [other] });
   const refusal = { message: /needs a message of \d+ bytes.* upgrade quiremq/ };
 
   await assert.rejects(digestsIn(quire, topic.name), refusal);

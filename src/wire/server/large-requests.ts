@@ -139,7 +139,7 @@ export class LargeRequests {
         this.#waiting.add(request);
         this.#sweep();
       },
-      (thrown: unknown) => refuse(call, toQuireError(thrown)),
+      (thrown: unknown) => refuse(call, toQuireError(thrown), this.#options.clock),
     );
   }
 
@@ -149,7 +149,7 @@ export class LargeRequests {
     const nowMs = clock.monotonicMs();
     let bytes = 0;
     for (const request of this.#admitted) {
-      if (this.#waiting.size > 0 && isOverdue(request, nowMs)) refuse(request.call, tooSlow(request.bytes));
+      if (this.#waiting.size > 0 && isOverdue(request, nowMs)) refuse(request.call, tooSlow(request.bytes), clock);
       if (isFinished(request)) this.#admitted.delete(request);
       else bytes += request.bytes;
     }
@@ -180,11 +180,11 @@ const isOverdue = ({ call, number, admittedMs = 0 }: LargeRequest, nowMs: number
   call.arrived < number && nowMs - admittedMs > largeRequestLimits.arrivalMs;
 
 /** Closes the stream too, because grpc-js keeps the received part of the request until then. */
-function refuse({ internals }: Call, error: QuireError): void {
+function refuse({ internals }: Call, error: QuireError, clock: Clock): void {
   const { stream } = internals;
   internals.sendStatus(toStatusObject(error));
   stream.resume();
-  setImmediate(() => stream.close());
+  clock.soon(() => stream.close());
 }
 
 const tooSlow = (bytes: number): QuireError =>
