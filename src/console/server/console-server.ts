@@ -1,7 +1,7 @@
-import { hostNameOf } from "../../base/address.js";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from "node:http";
 import { fileURLToPath } from "node:url";
+import { hostNameOf } from "../../base/address.js";
 import { KIB } from "../../base/limits.js";
 import type { Logger } from "../../base/ports.js";
 import type { ConsoleApi } from "../api/console-api.js";

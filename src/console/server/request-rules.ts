@@ -5,9 +5,10 @@
  * - The host name must be known. Otherwise, a foreign page whose host name suddenly resolves to this broker (DNS rebinding) could read and change everything.
  * - A request that changes something must come from the page of the same host. Its content type also keeps plain HTML forms from sending it.
  */
-import { hostNameOf } from "../../base/address.js";
+
 import type { IncomingHttpHeaders } from "node:http";
 import { isIP } from "node:net";
+import { hostNameOf } from "../../base/address.js";
 import { limits } from "../../base/limits.js";
 import type { HttpProblem } from "./http-problem.js";
 

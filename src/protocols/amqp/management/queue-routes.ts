@@ -1,4 +1,3 @@
-import { audited } from "../../../routing/audited.js";
 import { onQueue } from "../../../base/amqp/amqp-permissions.js";
 import { amqpQueueNotFound } from "../../../base/amqp/amqp-refusals.js";
 import { queueJson } from "../../../base/amqp/definitions-json.js";
@@ -6,6 +5,7 @@ import type { AmqpQueueDescription } from "../../../base/amqp/descriptions.js";
 import { tableOfJson } from "../../../base/amqp/table-json.js";
 import { describeQueues } from "../../../routing/amqp/definitions/describe-queues.js";
 import { listObjects } from "../../../routing/amqp/definitions/list-objects.js";
+import { audited } from "../../../routing/audited.js";
 import { type Answer, declared, NO_CONTENT } from "./http-problem.js";
 import { listed, nameFilterOf, withColumns } from "./list-query.js";
 import { type ApiRequest, entryOf, nodeName, type Routes } from "./route.js";

@@ -20,12 +20,16 @@ async function filledQueue(options: Options.AssertQueue, count: number) {
 async function collect(channel: Channel, queue: string, options: Options.Consume = {}) {
   const messages: ConsumeMessage[] = [];
   const state = { isCancelled: false };
-  const { consumerTag } = await channel.consume(queue, (message) => (message === null ? (state.isCancelled = true) : messages.push(message)), options);
+  const receive = (message: ConsumeMessage | null): void => {
+    if (message === null) state.isCancelled = true;
+    else messages.push(message);
+  };
+  await channel.consume(queue, receive, options);
   const nth = async (count: number): Promise<ConsumeMessage> => {
     await until(() => messages.length >= count);
     return messages[count - 1] as ConsumeMessage;
   };
-  return Object.assign(state, { consumerTag, nth, seen: () => messages.map(({ content, fields }) => `${content}${fields.redelivered ? "r" : ""}`).join(" ") });
+  return Object.assign(state, { nth, seen: () => messages.map(({ content, fields }) => `${content}${fields.redelivered ? "r" : ""}`).join(" ") });
 }
 
 for (const [kind, options] of Object.entries(KINDS)) {

@@ -1,9 +1,10 @@
 /** DescribeAcls, CreateAcls and DeleteAcls. */
-import { audited } from "../../../../routing/audited.js";
+
 import type { AccessRule } from "../../../../base/access/access.js";
 import { QuireError } from "../../../../base/errors.js";
 import { accessLimits } from "../../../../base/limits.js";
 import { changeAccess, newestAccess } from "../../../../routing/access.js";
+import { audited } from "../../../../routing/audited.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type { CreateAclsRequest, CreateAclsResponse } from "../../protocol/generated/create-acls.js";
 import type { DeleteAclsRequest, DeleteAclsResponse } from "../../protocol/generated/delete-acls.js";

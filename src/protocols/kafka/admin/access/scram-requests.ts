@@ -1,7 +1,8 @@
 /** DescribeUserScramCredentials and AlterUserScramCredentials. */
-import { audited } from "../../../../routing/audited.js";
+
 import type { SetUser, StoredPassword } from "../../../../cluster/access-info.js";
 import { changeAccess, newestAccess } from "../../../../routing/access.js";
+import { audited } from "../../../../routing/audited.js";
 import { parametersOf } from "../../../../security/logins/scram.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type { AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse } from "../../protocol/generated/alter-user-scram-credentials.js";

@@ -1,5 +1,5 @@
-import { audited } from "../../../../routing/audited.js";
 import { checkTopicName } from "../../../../base/names.js";
+import { audited } from "../../../../routing/audited.js";
 import { newestTopic } from "../../../../routing/newest-topic.js";
 import { updateTopic } from "../../../../routing/topics.js";
 import type { AlterConfigsRequest, AlterConfigsResponse } from "../../protocol/generated/alter-configs.js";

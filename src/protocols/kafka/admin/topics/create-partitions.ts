@@ -1,5 +1,5 @@
-import { audited } from "../../../../routing/audited.js";
 import { checkChosenPlacements } from "../../../../cluster/controller/check-chosen-placements.js";
+import { audited } from "../../../../routing/audited.js";
 import { updateTopic } from "../../../../routing/topics.js";
 import type { CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitionsTopic } from "../../protocol/generated/create-partitions.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";

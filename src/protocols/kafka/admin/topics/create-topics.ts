@@ -1,5 +1,5 @@
-import { audited } from "../../../../routing/audited.js";
 import { maySee } from "../../../../base/call-context.js";
+import { audited } from "../../../../routing/audited.js";
 import { checkReady, createTopic } from "../../../../routing/topics.js";
 import { ZERO_UUID } from "../../protocol/empty-values.js";
 import { ErrorCode } from "../../protocol/error-codes.js";

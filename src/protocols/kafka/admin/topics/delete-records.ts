@@ -1,8 +1,8 @@
-import { audited } from "../../../../routing/audited.js";
 import { QuireError } from "../../../../base/errors.js";
 import { type Offset, offset as toOffset } from "../../../../base/ids.js";
 import { hasRetention } from "../../../../base/topics/cleanup.js";
 import type { TopicInfo, TopicPartition } from "../../../../cluster/view.js";
+import { audited } from "../../../../routing/audited.js";
 import { listOffsets } from "../../../../routing/list-offsets.js";
 import { newestTopic } from "../../../../routing/newest-topic.js";
 import type { Routing } from "../../../../routing/routing.js";

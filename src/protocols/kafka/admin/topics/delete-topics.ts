@@ -1,6 +1,6 @@
-import { audited } from "../../../../routing/audited.js";
 import { maySee } from "../../../../base/call-context.js";
 import { checkTopicName } from "../../../../base/names.js";
+import { audited } from "../../../../routing/audited.js";
 import { checkReady, deleteTopic } from "../../../../routing/topics.js";
 import { ZERO_UUID } from "../../protocol/empty-values.js";
 import type { DeletableTopicResult, DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse } from "../../protocol/generated/delete-topics.js";
