@@ -13,7 +13,7 @@ import type { PlainRecord } from "../append.js";
 import type { Routing } from "../routing.js";
 import { write } from "../streams/write.js";
 import { NO_REFUSALS, type Published, type Refusals } from "./amqp-queue.js";
-import { tryDeadLetters } from "./dead-letters/send-dead-letters.js";
+import { sendDeadLetters } from "./dead-letters/send-dead-letters.js";
 import { topicCall } from "./own-call.js";
 
 /** The size up to which messages share a write. The writer joins writes again, so larger ones would gain little. */
@@ -56,7 +56,7 @@ export async function publishToTopic(
 async function deadLetterOverflow(routing: Routing, queue: StoredQueueInfo, messages: readonly Published[], refusals: Map<number, QuireError>): Promise<void> {
   const positions = [...messages.keys()].filter((position) => refusals.get(position)?.reason === "QUEUE_FULL");
   const letters = positions.map((position) => ({ message: (messages[position] as Published).message, reason: "maxlen" as const }));
-  const failures = await tryDeadLetters(routing, queue, queue.rules, letters).catch((thrown) => new Map(positions.map((_, at) => [at, toQuireError(thrown)])));
+  const failures = await sendDeadLetters(routing, queue, queue.rules, letters).catch((thrown) => new Map(positions.map((_, at) => [at, toQuireError(thrown)])));
   for (const [at, error] of failures) refusals.set(positions[at] as number, error);
 }
 

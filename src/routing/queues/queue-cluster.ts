@@ -8,7 +8,7 @@ import type { RecordCodec } from "../../broker/formats/record-codec.js";
 import { LOAN_MS } from "../../broker/queues/limit-borrower.js";
 import type { QueueCluster } from "../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
-import { tryDeadLetters } from "../amqp/dead-letters/send-dead-letters.js";
+import { sendDeadLetters } from "../amqp/dead-letters/send-dead-letters.js";
 import { ownSessionCall } from "../amqp/own-call.js";
 import { append, type PlainRecord } from "../append.js";
 import type { Routing } from "../routing.js";
@@ -36,7 +36,7 @@ export const queueCluster = (routing: Routing, codec: RecordCodec): QueueCluster
   },
   routeDeadLetters(queue, letters) {
     const dying = letters.map(({ record, reason, reached }) => ({ message: messageOfRecord(record, queue.name), reason, reached }));
-    return tryDeadLetters(routing, queue, queue.rules, dying);
+    return sendDeadLetters(routing, queue, queue.rules, dying);
   },
   borrow: (group, demands) => askController(routing, { kind: "borrow", group, demands }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
 });

@@ -26,18 +26,13 @@ interface Copy extends Published {
 }
 
 /**
- * Publishes messages that leave `queue` to its dead-letter exchange, in order. Resolves when all targets have confirmed. A message without a target is
+ * Publishes messages that leave `queue` to its dead-letter exchange, in order. Resolves when all targets have answered. A message without a target is
  * discarded and counted.
  *
- * @throws QuireError NOT_READY, or the first refusal of a target, after all targets have answered
+ * @returns the refusals of the letters that some target has not confirmed
+ * @throws QuireError NOT_READY
  */
-export async function sendDeadLetters(routing: Routing, queue: AmqpName, rules: QueueRules, letters: readonly DyingMessage[]): Promise<void> {
-  const [refusal] = (await tryDeadLetters(routing, queue, rules, letters)).values();
-  if (refusal !== undefined) throw refusal;
-}
-
-/** Like `sendDeadLetters`, but returns the refusals of the letters that some target has not confirmed. @throws QuireError NOT_READY */
-export async function tryDeadLetters(routing: Routing, queue: AmqpName, rules: QueueRules, letters: readonly DyingMessage[]): Promise<Refusals> {
+export async function sendDeadLetters(routing: Routing, queue: AmqpName, rules: QueueRules, letters: readonly DyingMessage[]): Promise<Refusals> {
   const behind = rules.deadLetterExchange === undefined ? undefined : routing.amqp.topology.catchUp(ownCall(countdown(routing.clock, CATCH_UP_MS)));
   if (behind !== undefined) await behind;
   const { copies, routed } = routeLetters(routing, queue, rules, letters);

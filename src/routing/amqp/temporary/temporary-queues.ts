@@ -7,7 +7,7 @@ import type { CallContext } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
 import type { Routing } from "../../routing.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
-import { tryDeadLetters } from "../dead-letters/send-dead-letters.js";
+import { sendDeadLetters } from "../dead-letters/send-dead-letters.js";
 import { type ListedConsumer, ListedConsumers } from "../listed-consumers.js";
 import type { TopologyCall } from "../topology-port.js";
 import { ChosenNames } from "./names/chosen-names.js";
@@ -45,7 +45,7 @@ function partsOf(routing: Routing, stored: StoredTopology, watchers: ReadonlySet
       },
       removed: (binding, isInCharge) => Promise.all([...watchers].map((watcher) => watcher.removed(binding, isInCharge))).then(() => {}),
     },
-    sendLetters: ({ spec, rules }, letters) => tryDeadLetters(routing, spec, rules, letters),
+    sendLetters: ({ spec, rules }, letters) => sendDeadLetters(routing, spec, rules, letters),
   };
 }
 
