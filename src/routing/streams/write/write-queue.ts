@@ -340,7 +340,8 @@ export class WriteQueue {
     const { memory } = this.#services;
     const bytes = sign * (part.bytes + PART_BYTES);
     this.#bytes += bytes;
-    if (isLarge(part.batch.body.length)) memory.largeBytes += bytes;
+    // Not the size of the body, which shrinks if a length limit refuses some of its records.
+    if (isLarge(part.bytes)) memory.largeBytes += bytes;
     else memory.bytes += bytes;
   }
 
