@@ -6,8 +6,7 @@ export interface ConsumerTerms {
 }
 
 /** The steps of a group that serves an AMQP queue. From feature level 9 on. */
-export type AmqpStep = { readonly group: number } & /** Creates `GroupState.amqp`, like each of the other steps. */
-(
+export type AmqpStep = { readonly group: number } /** Creates `GroupState.amqp`, like each of the other steps. */ & (
   | { readonly kind: "serve-amqp" }
   /** Refused if the new or a present consumer is exclusive. */
   | ({ readonly kind: "join"; readonly worker: string } & ConsumerTerms)

@@ -20,7 +20,7 @@ test("a message of the largest size passes a get through every broker unchanged,
   for (const nodeId of BROKERS) {
     const channel = await cluster().channel(nodeId);
     const got = await channel.get(queue);
-    assert.ok(got && got.content.equals(body));
+    assert.ok(got !== false && got.content.equals(body));
     assert.deepEqual([got.fields.redelivered, got.fields.messageCount], [nodeId > 1, 1]);
     await channel.close();
   }
