@@ -1,10 +1,10 @@
 /** The public interface of the TypeScript client. Programs cannot import any other module of the package. */
 export type { AccessRule, CredentialKind, Operation, Quota, Resource } from "../base/access/access.js";
-export type { BrokerStateName } from "../base/cluster/broker-state.js";
-export type { ReplicaCondition } from "../base/cluster/replica-condition.js";
 export type { AmqpKind } from "../base/amqp/descriptions.js";
 export type { ImportEntry, ImportOutcome } from "../base/amqp/import-entry.js";
 export type { AmqpName } from "../base/amqp/topology.js";
+export type { BrokerStateName } from "../base/cluster/broker-state.js";
+export type { ReplicaCondition } from "../base/cluster/replica-condition.js";
 export type {
   ConnectionDescription,
   ConnectionOrder,

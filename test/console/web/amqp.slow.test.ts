@@ -23,7 +23,7 @@ test("queues link to their groups and exchanges to their bindings, and the texts
   const request = page.waitForRequest(/objects\?kind=binding&vhost=a%2Fb&source=e%26f&/);
   await page.getByRole("link", { name: "1 binding" }).click();
   await request;
-  await page.getByRole("cell", { name: MARKUP, exact: true }).waitFor();
+  await page.getByText(MARKUP, { exact: true }).waitFor();
   assert.equal(await page.locator("img").count(), 0);
 });
 

@@ -78,7 +78,11 @@ export async function deleteObject(routing: Routing, object: AmqpObject, conditi
       return await remove(topology.hasVhost(spec.name), () => topology.deleteVhost(spec.name, by), vhostNotFound(spec.name));
     case "policy": {
       const missing = new QuireError("POLICY_NOT_FOUND", `no ${describeObject("policy", spec)}`, { details: { vhost: spec.vhost, name: spec.name } });
-      return await remove(topology.policies(spec.vhost).some(({ name }) => name === spec.name), () => topology.deletePolicy(spec, by), missing);
+      return await remove(
+        topology.policies(spec.vhost).some(({ name }) => name === spec.name),
+        () => topology.deletePolicy(spec, by),
+        missing,
+      );
     }
     case "exchange":
       return await remove(topology.exchange(spec) !== undefined, () => topology.deleteExchange(spec, conditions, by), exchangeNotFound(spec));
