@@ -57,7 +57,7 @@ def now():
 @app.task(name="flaky", bind=True)
 def flaky(self):
     if self.request.retries < 2:
-        raise self.retry(countdown=0.1)
+        raise self.retry(countdown=1)
     return self.request.retries
 
 
