@@ -23,7 +23,7 @@ export interface AmqpQueue {
   readonly topic: string | undefined;
   /**
    * Resolves when each message is committed, accepted by a temporary queue, or refused. Never rejects. Messages whose calls have the same signal keep their
-   * order. A deleted queue refuses nothing.
+   * order. A deleted queue refuses nothing, unless this broker may have missed the deletion before it routed.
    */
   publish(messages: readonly Published[], call: SessionCall): Promise<Refusals>;
   /** Undefined if the caller may publish more. Otherwise it must wait for the promise, because nothing else bounds the memory of its messages. */

@@ -1,6 +1,6 @@
 /** Commits the publishes and acks of a channel as one transaction of Quire, which is atomic across stored queues and streams. */
 import { amqpLimits } from "../../base/amqp/amqp-limits.js";
-import { preconditionFailed } from "../../base/amqp/amqp-refusals.js";
+import { amqpQueueNotFound, preconditionFailed } from "../../base/amqp/amqp-refusals.js";
 import { countdown, ownCall } from "../../base/call-context.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { transactionLimits } from "../../base/limits.js";
@@ -44,28 +44,29 @@ export class AmqpTransactions {
   /**
    * Temporary queues get their copies after the commit, and may refuse them.
    *
+   * @param wasBehind whether this broker may have missed a change when it routed a message. A deleted queue then fails the commit, as in `publishToTopic`
    * @throws QuireError WRITE_OUTCOME_UNKNOWN if the transaction may be committed; PRECONDITION_FAILED if only a temporary queue lacks its messages; any other
    * error if it has no effect
    */
-  async commit(copies: Copies, jobs: Progress["jobs"], call: SessionCall): Promise<void> {
+  async commit(copies: Copies, jobs: Progress["jobs"], call: SessionCall, wasBehind = false): Promise<void> {
     const stored = [...copies].filter(([{ kind }]) => kind !== "temporary");
     const steps = stored.reduce((sum, [, messages]) => sum + messages.length, jobs.length);
     // A single step is atomic by itself, and saves the round to the coordinator. The caller settles the acks afterwards in any case.
-    if (steps > 1) await this.#transact(new Map(stored), jobs, call);
+    if (steps > 1 || (wasBehind && stored.length > 0)) await this.#transact(new Map(stored), jobs, call, wasBehind);
     else for (const refusal of await refusalsOf(stored, call)) throw refusal;
     const temporary = [...copies].filter(([{ kind }]) => kind === "temporary");
     for (const { message } of await refusalsOf(temporary, call)) throw preconditionFailed(`partial tx completion: ${message}`);
   }
 
   /** An abort returns the acknowledged messages to their queues, so only a transaction without acks is sure to survive a failover. */
-  async #transact(copies: Copies, jobs: Progress["jobs"], call: SessionCall): Promise<void> {
+  async #transact(copies: Copies, jobs: Progress["jobs"], call: SessionCall, wasBehind: boolean): Promise<void> {
     const { clock, random } = this.#routing;
     if (jobs.length > transactionLimits.progressPerRequest) {
       throw preconditionFailed(`the transaction acknowledges ${jobs.length} batches; the limit is ${transactionLimits.progressPerRequest}: commit more often`);
     }
     const context = ownCall(countdown(clock, amqpLimits.commitMs));
     for (let attempt = 1; ; attempt++) {
-      const appends = await this.#appendsOf(copies, call);
+      const appends = await this.#appendsOf(copies, call, wasBehind);
       if (appends.length + jobs.length === 0) return;
       const error = await this.#whole.run(appends, { offsets: [], jobs }, context).then(() => undefined, toQuireError);
       if (error === undefined) return;
@@ -76,11 +77,12 @@ export class AmqpTransactions {
   }
 
   /** Leaves out the queues that were deleted meanwhile. Several queues may have adopted one topic. */
-  async #appendsOf(copies: Copies, call: SessionCall): Promise<PartitionAppend[]> {
+  async #appendsOf(copies: Copies, call: SessionCall, wasBehind: boolean): Promise<PartitionAppend[]> {
     const routing = this.#routing;
     const byTopic = new Map<string, PlainRecord[]>();
     for (const [queue, messages] of copies) {
       const info = routing.amqp.topology.queue(queue.spec) === queue ? routing.view.amqp.queue(queue.spec) : undefined;
+      if (info === undefined && wasBehind) throw amqpQueueNotFound(queue.spec);
       if (info === undefined) continue;
       await topicCall(call, info).require([{ operation: "write", resource: "topic", name: info.topic }]);
       byTopic.set(info.topic, (byTopic.get(info.topic) ?? []).concat(recordsFor(routing, info, messages)));

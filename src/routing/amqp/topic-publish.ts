@@ -21,7 +21,12 @@ const WRITE_BYTES = 256 * KIB;
 /** More than the encoding adds to a record or a header. */
 const OVERHEAD_BYTES = 16;
 
-/** Implements `AmqpQueue.publish`. `queue` is undefined after its deletion. */
+/**
+ * Implements `AmqpQueue.publish`. `queue` is undefined after its deletion.
+ *
+ * A message that the deletion overtakes counts as deleted with the queue, whatever its write ends with. That does not hold if this broker was behind: the
+ * deletion may then have preceded the publish, and the message may belong in a successor.
+ */
 export async function publishToTopic(
   routing: Routing,
   queue: StoredQueueInfo | undefined,
@@ -33,22 +38,21 @@ export async function publishToTopic(
   const records = recordsFor(routing, queue, messages);
   const bytesMax = Math.min(WRITE_BYTES, routing.view.topic(queue.topic)?.settings.batchBytesMax ?? WRITE_BYTES);
   const refusals = new Map<number, QuireError>();
-  const refuse = (position: number, error: QuireError): void => {
-    if (error.reason !== "TOPIC_NOT_FOUND") refusals.set(position, error);
-  };
+  const wasCurrent = routing.amqp.topology.isCurrent;
   await Promise.all(
     splitRecords(records, bytesMax).map(async ({ first, part }) => {
       try {
         for (const { positions, outcome } of await write(routing, queue.topic, part, writing, { mayOverflow: true })) {
-          if (outcome instanceof QuireError) for (const position of positions) refuse(first + position, outcome);
+          if (outcome instanceof QuireError) for (const position of positions) refusals.set(first + position, outcome);
         }
       } catch (thrown) {
         const error = toQuireError(thrown);
-        for (const position of part.keys()) refuse(first + position, error);
+        for (const position of part.keys()) refusals.set(first + position, error);
       }
     }),
   );
-  if (refusals.size > 0 && queue.rules.overflow === "reject-publish-dlx") await deadLetterOverflow(routing, queue, messages, refusals);
+  if (refusals.size === 0 || (wasCurrent && routing.view.amqp.queue(queue)?.id !== queue.id)) return NO_REFUSALS;
+  if (queue.rules.overflow === "reject-publish-dlx") await deadLetterOverflow(routing, queue, messages, refusals);
   return refusals;
 }
 

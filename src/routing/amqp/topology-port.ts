@@ -84,4 +84,7 @@ export interface TopologyAdmin {
   useQueue(at: AmqpName, use: "read" | "describe", by: TopologyCall): Promise<AmqpQueue>;
 }
 
-export interface Topology extends TopologyView, TopologyAdmin {}
+export interface Topology extends TopologyView, TopologyAdmin {
+  /** Whether this broker is known to have every confirmed change of the stored objects. */
+  readonly isCurrent: boolean;
+}

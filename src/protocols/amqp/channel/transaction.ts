@@ -15,6 +15,7 @@ export class Transaction {
   #copies = new Map<AmqpQueue, Published[]>();
   #returns: AmqpMessage[] = [];
   #bytes = 0;
+  #wasBehind = false;
   #lastBuffer: ArrayBufferLike | undefined;
 
   constructor(port: ChannelPort) {
@@ -26,6 +27,7 @@ export class Transaction {
     const { message, queues } = routed;
     if (queues.length === 0 && !isMandatory) return;
     this.#reserve(message, Math.max(1, queues.length));
+    this.#wasBehind ||= !this.#port.routing.amqp.topology.isCurrent;
     if (queues.length === 0) this.#returns.push(message);
     for (const queue of queues) {
       const copies = this.#copies.get(queue) ?? [];
@@ -41,7 +43,7 @@ export class Transaction {
     const taken = parts.consuming.takeSettlements();
     const jobs = taken.settlements.flatMap(({ source, deliveries, disposition }) => (disposition === "ack" ? (source.progressOf?.(deliveries) ?? []) : []));
     try {
-      await routing.amqp.transactions.commit(this.#copies, jobs, this.#port.publishCall());
+      await routing.amqp.transactions.commit(this.#copies, jobs, this.#port.publishCall(), this.#wasBehind);
     } finally {
       this.discard();
     }
@@ -59,6 +61,7 @@ export class Transaction {
     this.#copies = new Map();
     this.#returns = [];
     this.#bytes = 0;
+    this.#wasBehind = false;
     this.#lastBuffer = undefined;
   }
 

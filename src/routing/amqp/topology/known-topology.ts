@@ -48,6 +48,10 @@ export class KnownTopology implements TopologyView {
     });
   }
 
+  get isCurrent(): boolean {
+    return this.#lease.isValid;
+  }
+
   vhosts(): readonly string[] {
     return this.#stored.vhosts();
   }

@@ -35,6 +35,10 @@ export class MetadataLease {
     this.#routing = routing;
   }
 
+  get isValid(): boolean {
+    return this.#covers(this.#routing.clock.monotonicMs());
+  }
+
   /** See `TopologyView.catchUp`. */
   catchUp(context: CallContext): Promise<void> | undefined {
     const nowMs = this.#routing.clock.monotonicMs();
