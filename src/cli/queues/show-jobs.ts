@@ -72,7 +72,7 @@ const COLUMNS: Readonly<Record<JobState, readonly Column[]>> = {
     ["PROGRESS", ({ progress }) => (progress === undefined ? "-" : formatShare(progress))],
   ],
   retrying: [ATTEMPTS, time("NEXT ATTEMPT"), ERROR],
-  dead: [["REASON", ({ deadReason = "?", holdsKey }) => (holdsKey ? `${deadReason}, holds its key` : deadReason)], ATTEMPTS, time("DIED"), ERROR],
+  dead: [["REASON", (job) => `${job.amqpDeadReason ?? job.deadReason ?? "?"}${job.holdsKey ? ", holds its key" : ""}`], ATTEMPTS, time("DIED"), ERROR],
 };
 
 function textOf(jobs: readonly JobDescription[], { queue, state, limit }: { queue: QueueDescription; state: JobState; limit: number }): string {

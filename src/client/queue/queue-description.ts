@@ -69,7 +69,10 @@ export interface QueueTotals {
 export type JobState = "waiting" | "delayed" | "running" | "retrying" | "dead";
 
 /** Why a job is a dead letter: it has `failed` too often, its handler has `rejected` it, it has `lost` too many leases, has `expired`, or is `unreadable`. */
-export type DeadReason = "failed" | "rejected" | "lost" | "expired" | "unreadable" | "maxlen" | "delivery_limit";
+export type DeadReason = "failed" | "rejected" | "lost" | "expired" | "unreadable";
+
+/** The reasons of AMQP queues. They are no values of `DeadReason`, because a program that handles each of those would no longer compile. */
+const NEAREST_REASONS = { maxlen: "expired", delivery_limit: "failed" } as const;
 
 /** The place of a job. The result of `send` is one. */
 export interface JobPlace {
@@ -87,6 +90,8 @@ export interface JobDescription extends JobPlace {
   /** The last error. Reason, error and time are known for the newest 1,000 dead letters of a partition, and otherwise only in the dead-letter topic. */
   readonly error: string | undefined;
   readonly deadReason: DeadReason | undefined;
+  /** Present if a limit of an AMQP queue has removed the job. `deadReason` is then `expired` for the length, and `failed` for the deliveries. */
+  readonly amqpDeadReason?: "maxlen" | "delivery_limit";
   /** Whether the dead letter holds back the later jobs of its key. */
   readonly holdsKey: boolean;
   readonly worker: string | undefined;
@@ -147,7 +152,7 @@ export const jobDescription = (job: ListedJobMessage): JobDescription => ({
   attempts: job.attempts,
   timeMs: job.timeMs || undefined,
   error: job.error || undefined,
-  deadReason: (job.deadReason || undefined) as DeadReason | undefined,
+  ...reasonsOf(job.deadReason),
   holdsKey: job.holdsKey,
   worker: job.worker || undefined,
   progress: job.progress,
@@ -155,6 +160,11 @@ export const jobDescription = (job: ListedJobMessage): JobDescription => ({
   valuePreview: job.value,
   valueBytes: job.valueBytes,
 });
+
+function reasonsOf(reason: string): Pick<JobDescription, "deadReason" | "amqpDeadReason"> {
+  if (reason === "maxlen" || reason === "delivery_limit") return { deadReason: NEAREST_REASONS[reason], amqpDeadReason: reason };
+  return { deadReason: (reason || undefined) as DeadReason | undefined };
+}
 
 /** Returns nothing for a kind of a later release. @internal */
 export function jobEvent({ kind: number, partition, offset, jobId, timeMs, attempt, progress, error, dueMs }: JobEventMessage): JobEvent[] {

@@ -11,7 +11,7 @@ import { KeyAndValue } from "./preview.js";
 /** A longer error is folded. */
 const ERROR_LENGTH = 90;
 
-const REASONS: Readonly<Record<DeadReason, string>> = {
+const REASONS: Readonly<Record<DeadReason | NonNullable<ListedJob["amqpDeadReason"]>, string>> = {
   failed: "failed too often",
   rejected: "rejected by its handler",
   lost: "its workers died",
@@ -36,13 +36,14 @@ function ErrorText({ error }: { readonly error: string | undefined }) {
 }
 
 /** The broker forgets the reasons of old dead letters. */
-const Failure = ({ job: { error, deadReason, holdsKey }, isDead }: { readonly job: ListedJob; readonly isDead: boolean }) => (
+const Failure = ({ job: { error, deadReason, amqpDeadReason, holdsKey }, isDead }: { readonly job: ListedJob; readonly isDead: boolean }) => (
   <div class="failure">
     <ErrorText error={error} />
     {!isDead && error === undefined && <span class="muted">none</span>}
     {isDead && (
       <small>
-        {deadReason === undefined ? "see the dead-letter topic" : REASONS[deadReason]} {holdsKey && <Condition severity="warning">holds its key</Condition>}
+        {deadReason === undefined ? "see the dead-letter topic" : REASONS[amqpDeadReason ?? deadReason]}{" "}
+        {holdsKey && <Condition severity="warning">holds its key</Condition>}
       </small>
     )}
   </div>
