@@ -1,4 +1,8 @@
+import { amqpLimits } from "../../../base/amqp/amqp-limits.js";
+import { fieldOf } from "../../../base/amqp/field-table.js";
+import { type MessageRecord, messageOfRecord } from "../../../base/amqp/message-record.js";
 import { overflowError } from "../../../base/amqp/overflow.js";
+import { stringOf } from "../../../base/amqp/queue-arguments.js";
 import type { ServedQueue } from "../../../base/amqp/topology.js";
 import { QuireError } from "../../../base/errors.js";
 import { Compression } from "../../../base/records/record-batch.js";
@@ -64,6 +68,19 @@ export class LengthAdmission {
     };
   }
 
+  /**
+   * Checks a batch for a queue whose own dead letters pile up. Every cycle of queues has a rejection, so rejected messages must pass. Two queues that retry
+   * through each other would otherwise refuse each other's letters for ever.
+   *
+   * @throws QuireError QUEUE_FULL, CORRUPT_BATCH
+   */
+  admitOnlyRejected({ batch: { body, recordCount, compression, kafka } }: ProduceRequest, queue: ServedQueue): void {
+    const ends = compression === Compression.none && kafka === undefined ? this.#records.layout(body, recordCount, body.length).ends : undefined;
+    const isRefused = (at: number): boolean => ends === undefined || !wasRejected(this.#records.decode(body.subarray(ends[at - 1] ?? 0, ends[at])));
+    const refused = Array.from({ length: recordCount }, (_, at) => at).filter(isRefused);
+    if (refused.length > 0) throw overflowError(queue, `its limit of ${amqpLimits.dyingMessages} dead letters that wait for a target`, refused);
+  }
+
   #reserve({ batch, jobs = [] }: ProduceRequest, queue: ServedQueue, now: Occupancy, bodies: readonly number[] | undefined): Reserved {
     const { lengthMax = Number.POSITIVE_INFINITY, lengthBytesMax = Number.POSITIVE_INFINITY } = queue.rules;
     const delayed = new Set(jobs.flatMap(({ position, options }) => ((options?.delayMs ?? 0) > 0 ? position : [])));
@@ -114,6 +131,11 @@ export function bodySizesIn(records: Buffer, codec: RecordCodec): number[] {
   const sizes: number[] = [];
   for (const cursor = codec.cursor(records); cursor.next(); ) sizes.push(cursor.valueStart < 0 ? 0 : cursor.valueEnd - cursor.valueStart);
   return sizes;
+}
+
+function wasRejected(record: MessageRecord): boolean {
+  const { isDeadLetter, properties } = messageOfRecord(record, "");
+  return isDeadLetter === true && stringOf(fieldOf(properties.headers, "x-last-death-reason")) === "rejected";
 }
 
 const stillMeasuring = ({ name }: ServedQueue): QuireError =>

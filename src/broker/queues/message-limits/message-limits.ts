@@ -1,5 +1,4 @@
 import { amqpLimits } from "../../../base/amqp/amqp-limits.js";
-import { queueFull } from "../../../base/amqp/amqp-refusals.js";
 import type { ServedQueue } from "../../../base/amqp/topology.js";
 import type { Timer } from "../../../base/ports.js";
 import type { ProduceRequest } from "../../data-plane-port.js";
@@ -172,9 +171,7 @@ export class MessageLimits implements JobTimes {
     this.expire(nowMs);
     const ready = this.#updateReady(nowMs);
     if (ready === undefined) return undefined;
-    if (this.letters.isBlocked && this.letters.size >= amqpLimits.dyingMessages) {
-      throw queueFull(this.#queue, `its limit of ${amqpLimits.dyingMessages} dead letters that wait for a target`);
-    }
+    if (this.letters.isBlocked && this.letters.size >= amqpLimits.dyingMessages) this.#admission.admitOnlyRejected(request, this.#queue);
     ready.measure(SLICE, this.#readSize);
     const isEstimate = ready.unsized.size > 0;
     const bytes = isEstimate ? Math.max(ready.bytes, partition.replica.log.bytes) : ready.bytes;

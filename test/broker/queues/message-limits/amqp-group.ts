@@ -1,3 +1,5 @@
+import type { AmqpMessage } from "../../../../src/base/amqp/message.js";
+import { recordOfMessage } from "../../../../src/base/amqp/message-record.js";
 import type { QueueRules } from "../../../../src/base/amqp/topology.js";
 import type { QuireError } from "../../../../src/base/errors.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
@@ -56,10 +58,18 @@ export async function amqpGroup(rules: Partial<QueueRules>) {
     clock.advance(ms);
     for (let turn = 0; turn < turns; turn++) await settle();
   };
-  const configure = (changed: Partial<QueueRules>, paused = false): Promise<void> => {
+  /** Without rules, the metadata shows an ordinary group. */
+  const configure = (changed: Partial<QueueRules> | undefined, paused = false): Promise<void> => {
     const own = { type: "classic", overflow: "drop-head", priorityMax: 0, singleActiveConsumer: false, ...changed } as const;
     const settings = { ...defaultQueueSettings(AT.topic, "amqp"), paused };
-    const group = { id: GROUP, topic: AT.topic, name: "amqp", latestPartitions: 0, settings, amqp: { vhost: "/", name: "q", ownsTopic: true, rules: own } };
+    const group = {
+      id: GROUP,
+      topic: AT.topic,
+      name: "amqp",
+      latestPartitions: 0,
+      settings,
+      ...(changed && { amqp: { vhost: "/", name: "q", ownsTopic: true, rules: own } }),
+    };
     const version = queues.version + 1;
     queues = new Queues();
     queues.restore({ queues: { nextId: GROUP + 1, version, groups: [group], schedules: [] } });
@@ -70,8 +80,9 @@ export async function amqpGroup(rules: Partial<QueueRules>) {
   await configure(rules);
 
   /** Resolves with the refusal of the batch, if any. */
-  const offer = (bodies: readonly string[], options?: Partial<JobOptions>): Promise<Error | undefined> => {
-    const body = Buffer.concat(bodies.map((text) => recordCodec.encode({ key: undefined, value: Buffer.from(text), headers: [], timestampDeltaMs: 0 })));
+  const offer = (bodies: readonly (string | AmqpMessage)[], options?: Partial<JobOptions>): Promise<Error | undefined> => {
+    const records = bodies.map((each) => (typeof each === "string" ? { value: Buffer.from(each), headers: [] } : recordOfMessage(each)));
+    const body = Buffer.concat(records.map((record) => recordCodec.encode({ key: undefined, ...record, timestampDeltaMs: 0 })));
     const batch = { ...plainHeader(body, { recordCount: bodies.length, baseTimestampMs: 0, maxTimestampMs: 0 }), body };
     const jobs = options && bodies.map((_, position) => ({ position, options: { ...NO_JOB_OPTIONS, ...options } }));
     return new Promise((resolve) => {

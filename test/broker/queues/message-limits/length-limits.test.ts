@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { amqpLimits } from "../../../../src/base/amqp/amqp-limits.js";
 import { QuireError } from "../../../../src/base/errors.js";
 import { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
+import { deadLetterOf } from "../../../../src/routing/amqp/dead-letters/dead-letter-of.js";
+import { messageTo } from "../../../support/amqp/specs.js";
 import { amqpGroup } from "./amqp-group.js";
 
 const DLX = { deadLetterExchange: "dlx" };
@@ -109,4 +112,23 @@ test("a letter that no target can ever take is kept, and holds up no other", asy
   queue.target.refusal = undefined;
   await queue.publish(["b"]);
   assert.deepEqual([queue.letters, queue.dispatcher().state.dead.offsets.list(0, 2)], [["b maxlen"], [0]]);
+});
+
+test("a queue whose dead letters pile up accepts only rejected messages, so that a cycle of queues cannot block itself", async () => {
+  const queue = await amqpGroup({ ...DLX, lengthMax: 0 });
+  queue.target.refusal = new QuireError("QUEUE_FULL", "full");
+  await queue.publish(new Array(amqpLimits.dyingMessages).fill(""));
+  await queue.pass(0, 50);
+  const letter = (reason: "rejected" | "expired") => deadLetterOf(messageTo(""), { queue: "work", reason, timeMs: 0, exchange: "", routingKey: "q" });
+  assert.equal(overflowIn(await queue.offer(["new", letter("rejected"), letter("expired")])), "0-0,2-2");
+  assert.equal(await queue.offer([letter("rejected")]), undefined);
+});
+
+test("a leader applies the rules of an attached group, although its log has shown the attachment before its metadata", async () => {
+  const queue = await amqpGroup({});
+  await queue.publish(["a", "b"]);
+  await queue.configure(undefined);
+  await queue.failOver();
+  await queue.configure({ ...DLX, lengthMax: 1 });
+  assert.deepEqual(queue.letters, ["a maxlen"]);
 });
