@@ -77,3 +77,20 @@ test("a queue frees its disks, first behind a held message and then completely",
     await second.settle("ack");
     await scenario.until(() => largest() < 4 * KIB, 2 * MINUTE_MS);
   }));
+
+test("the batches of Quire's client wait for room in a full queue, and keep their order", () =>
+  Scenario.run(async (scenario, { quire }) => {
+    const queue = await ScenarioQueue.declare(scenario, "full", { "x-max-length": 8, "x-overflow": "reject-publish" });
+    await queue.publish(numbers(8));
+    const sent: Promise<unknown>[] = [];
+    for (const value of numbers(12).slice(8)) {
+      sent.push(quire.topic<number>("full").send(value));
+      await scenario.sleep(20);
+    }
+    await scenario.sleep(SECOND_MS);
+    assert.equal((await queue.on().count(call)).ready, 8);
+    const consumer = await queue.consume(queue.leader as SimBroker, { prefetch: 1, handle: () => scenario.sleep(50).then(() => "ack") });
+    await Promise.all(sent);
+    await scenario.sleep(SECOND_MS);
+    assert.deepEqual(consumer.values, numbers(12));
+  }));
