@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfirmChannel, GetMessage, Message, Options } from "amqplib";
+import kafkajs from "kafkajs";
 import { sharedCluster, uniqueName } from "../../support/amqp/amqp-cluster.js";
 import { until } from "../../support/until.js";
 
-const cluster = sharedCluster();
+const cluster = sharedCluster({ kafka: true });
 
 async function declare(channel: ConfirmChannel, options: Record<string, unknown> = {}): Promise<string> {
   return (await channel.assertQueue(uniqueName("limited"), { durable: true, arguments: options })).queue;
@@ -98,4 +99,18 @@ test("a transaction that exceeds the length fails, and writes nothing", async ()
   for (const body of "ab") raw.publish(1, body, { routingKey: queue });
   await assert.rejects(raw.call(1, "tx.commit"), /max-length of 1/);
   assert.equal(await send(channel, queue, "cd"), "c");
+});
+
+test("a full queue refuses the batch of an idempotent Kafka producer, and takes its next one when there is room", async (context) => {
+  const channel = await cluster().channel();
+  const topic = await declare(channel, { "x-max-length": 1, "x-overflow": "reject-publish" });
+  const kafka = new kafkajs.Kafka({ brokers: [...cluster().brokers.kafkaAddresses], logLevel: kafkajs.logLevel.NOTHING });
+  const producer = kafka.producer({ idempotent: true, createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
+  context.after(() => producer.disconnect());
+  await producer.connect();
+  assert.equal(await send(channel, topic, "a"), "a");
+  await assert.rejects(producer.send({ topic, messages: [{ value: "b" }] }), { type: "POLICY_VIOLATION" });
+  assert.equal(bodiesOf(await receive(channel, topic, 1)), "a");
+  await producer.send({ topic, messages: [{ value: "c" }] });
+  assert.equal(bodiesOf(await receive(channel, topic, 1)), "c");
 });
