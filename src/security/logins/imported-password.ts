@@ -29,6 +29,9 @@ export const saltedHashOf = (password: string, hash: SaltedHash["hash"] = "sha25
   digest: createHash(hash).update(salt).update(password).digest(),
 });
 
+/** RabbitMQ stores the hash of an empty password, but admits nobody with it. */
+export const isOfEmptyPassword = ({ hash, salt, digest }: SaltedHash): boolean => saltedHashOf("", hash, salt).digest.equals(digest);
+
 /** Returns the text for `StoredPassword.imported`. Call it through `keyDerivations`. */
 export const importedVerifier = async ({ hash, salt, digest }: SaltedHash, parameters: ScramParameters = newParameters("sha256")): Promise<string> =>
   `${hash} ${salt.toString("base64")} ${await deriveVerifier(digest.toString("base64"), parameters)}`;

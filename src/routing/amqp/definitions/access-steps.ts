@@ -9,7 +9,7 @@ import { QuireError } from "../../../base/errors.js";
 import { accessLimits } from "../../../base/limits.js";
 import { shown } from "../../../base/shown.js";
 import type { AccessCommand } from "../../../cluster/access-info.js";
-import { importedVerifier, readSaltedHash, type SaltedHash, saltedHashOf } from "../../../security/logins/imported-password.js";
+import { importedVerifier, isOfEmptyPassword, readSaltedHash, type SaltedHash, saltedHashOf } from "../../../security/logins/imported-password.js";
 import { keyDerivations } from "../../../security/logins/key-derivations.js";
 import { sourceOf } from "../../../security/logins/source-of.js";
 import { changeAccess } from "../../access.js";
@@ -40,9 +40,9 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
     return skipped("auth.administrators has this name, so the user could do everything; create it with quire user create");
   const limits = Object.keys(user.limits).length > 0 && "its limits do not carry over: use quire quota set";
   if (routing.view.access.user(name) !== undefined) return { outcome: "exists", reason: joined("its password is left unchanged", limits) };
-  const hash = given !== "" ? readSaltedHash(given, user.hashing_algorithm) : password === "" ? undefined : saltedHashOf(password);
-  const lost =
-    given !== "" && hash === undefined && "it has no password, because only hashes with SHA-256 and SHA-512 carry over, not MD5: use quire user update";
+  const read = given === "" ? saltedHashOf(password) : readSaltedHash(given, user.hashing_algorithm);
+  const hash = read === undefined || isOfEmptyPassword(read) ? undefined : read;
+  const lost = read === undefined && "it has no password, because only hashes with SHA-256 and SHA-512 carry over, not MD5: use quire user update";
   const verifierOf = (of: SaltedHash): Promise<string> => keyDerivations.run(sourceOf(call.caller.address), () => importedVerifier(of));
   return {
     outcome: "created",

@@ -146,3 +146,8 @@ test("pages of bindings miss none that differ only in their arguments, and a bin
   await assert.rejects(amqp.delete("binding", { ...ends, arguments: { n: 2 } }), { reason: "BINDING_NOT_FOUND" });
   await assert.rejects(amqp.delete("policy", { vhost, name: "absent" }), { reason: "POLICY_NOT_FOUND" });
 });
+
+test("the hash of an empty password admits nobody, as in RabbitMQ", async () => {
+  await importing({ users: [userEntry("blank", "")] });
+  await assert.rejects(userOf("blank", ""), { reason: "CREDENTIALS_REFUSED" });
+});
