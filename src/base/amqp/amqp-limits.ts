@@ -49,6 +49,12 @@ export const amqpLimits = {
   heartbeatMs: 60_000,
   /** The input of a connection that is read while its publishes or channels wait. */
   readAheadBytes: 128 * KIB,
+  /** The memory of a connection's messages that wait for their queues, at which its publishes pause. */
+  unconfirmedBytes: 64 * MIB,
+  /** The decoded headers of one message, times the number of its queues. Each copy is encoded separately, in one turn of the event loop. */
+  copiedHeaderBytes: 256 * MIB,
+  /** The header `amqp-types` of a record. A larger one is not decoded, because no frame could carry it. */
+  typesHeaderBytes: 256 * KIB,
   /** A larger message stays in the request budget until it is written. */
   largeBodyBytes: 2 * MIB,
   /** The messages that a connection sends on several channels at once, and has not completed. */
@@ -63,6 +69,7 @@ export const amqpLimits = {
   /** The time for which the broker's `connection.close` waits for the last confirms. It is shorter than the grace that an administrator's close allows. */
   closeWaitMs: 500,
   consumersPerChannel: 10_000,
+  consumersPerConnection: 50_000,
   /** The deliveries that a consumer without a prefetch limit may hold, and those of `basic.get` for each channel and queue. It is the highest prefetch limit. */
   unacknowledgedMessages: 65_535,
   /** The deliveries to one consumer in a turn of the event loop. It bounds the credit that its queue gets. */
@@ -86,12 +93,15 @@ export const amqpLimits = {
   managementHeadBytes: 32 * KIB,
   managementBodyBytes: 10 * MIB,
   managementRequests: 64,
+  /** The values in the JSON of a request other than an import. Parsing blocks the event loop. */
+  managementBodyValues: 20_000,
   managementGetMessages: 1_000,
   /** The deadline of an import through the management API. */
   managementImportMs: 600_000,
-  /** The consumers that one broker contributes to a list, and the arguments that it shows of each. */
+  /** The consumers that one broker contributes to a list. */
   listedConsumers: 10_000,
-  listedArgumentsBytes: 256,
+  /** The arguments that a consumer keeps. Of a larger table, it keeps only those that have an effect. */
+  consumerArgumentsBytes: 256,
   /** The records that a consumer of a stream reads at a time, and holds until it has room for them. */
   streamPortionBytes: MIB / 4,
   /** The time in which the leaders must look up the offsets of a stream. */
@@ -127,8 +137,9 @@ export const temporaryLimits = {
   redialMs: 200,
   /** A message between brokers. */
   chunkBytes: MIB / 4,
-  /** The unsent bytes of a link at which publishers and consumers wait, and those at which the link is closed. */
+  /** The unsent bytes of a link at which publishers and consumers wait, at which messages are refused, and at which the link is closed. */
   backlogBytes: 2 * MIB,
+  refusalBytes: 384 * MIB,
   linkBytes: 512 * MIB,
   /** The deliveries that are on their way to a consumer on another broker, or wait there. */
   consumerBytes: MIB,

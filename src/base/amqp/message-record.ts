@@ -132,7 +132,7 @@ function merged(plain: FieldTable, typed: FieldTable): FieldTable {
 
 function tableOrUndefined(bytes: Buffer): FieldTable | undefined {
   try {
-    return readTable(bytes);
+    return bytes.length > amqpLimits.typesHeaderBytes ? undefined : readTable(bytes);
   } catch (thrown) {
     if (thrown instanceof QuireError) return undefined;
     throw thrown;

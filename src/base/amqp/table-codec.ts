@@ -7,6 +7,8 @@ import { byteLengthOf, textOf, writeShortText } from "./short-text.js";
 
 const FIXED_BYTES = { t: 1, b: 1, B: 1, s: 2, u: 2, I: 4, i: 4, f: 4, d: 8, l: 8, L: 8, T: 8, D: 5, V: 0 } as const;
 const LENGTH_BYTES = 4;
+/** An estimate of the objects of one decoded value. */
+const VALUE_BYTES = 128;
 
 /** Strings in the result share the memory of `bytes`. @throws QuireError INVALID_FIELD */
 export const readTable = (bytes: Buffer, start = 0, end = bytes.length): FieldTable => new TableReader(bytes, start).table(end, 0);
@@ -21,6 +23,19 @@ export function tableBytes(table: FieldTable): number {
   let bytes = 0;
   for (const [name, value] of table) bytes += 1 + byteLengthOf(name) + valueBytes(value);
   return bytes;
+}
+
+/** Estimates the memory of a decoded table. A value can have one byte on the wire, so the size there says little. */
+export function decodedBytes(table: FieldTable = []): number {
+  let bytes = 0;
+  for (const [name, value] of table) bytes += name.length + decodedValueBytes(value);
+  return bytes;
+}
+
+function decodedValueBytes(field: FieldValue): number {
+  if (field.type === "A") return field.value.reduce((sum, item) => sum + decodedValueBytes(item), VALUE_BYTES);
+  if (field.type === "F") return VALUE_BYTES + decodedBytes(field.value);
+  return VALUE_BYTES + (field.type === "S" || field.type === "x" ? field.value.length : 0);
 }
 
 /** Returns the position after the table. */

@@ -1,4 +1,5 @@
 import { type FieldTable, textField } from "../../base/amqp/field-table.js";
+import type { AmqpView } from "../../cluster/amqp-info.js";
 import type { Listener, ListenerParts, SocketListener } from "../../listener/listener.js";
 import { createParts } from "./channel/create-parts.js";
 import type { AmqpEdge } from "./connection/amqp-edge.js";
@@ -31,10 +32,13 @@ export interface AmqpListenerOptions extends Omit<ListenerParts, "openSession">,
 export class AmqpListener implements Listener {
   readonly #listener: SocketListener;
   readonly #connections = new Set<Connection>();
+  readonly #stored: AmqpView;
+  #unwatch: (() => void) | undefined;
 
   constructor(options: AmqpListenerOptions) {
     const { port, sockets, routing, logger, metrics } = options;
     const connections = this.#connections;
+    this.#stored = routing.view.amqp;
     const own = { serverProperties: serverPropertiesOf(options), budget: new InputBudget(sockets.budget), createParts: options.createParts ?? createParts };
     const edge: AmqpEdge = { routing, logger, metrics, ...own };
     this.#listener = sockets.serve(port, {
@@ -64,11 +68,22 @@ export class AmqpListener implements Listener {
   }
 
   start(): Promise<void> {
+    this.#unwatch = this.#stored.watch((changes) => {
+      for (const change of changes) if (change.kind === "vhost" && !this.#stored.hasVhost(change.vhost)) this.#vhostDeleted(change.vhost);
+    });
     return this.#listener.start();
   }
 
   stop(graceMs: number): Promise<void> {
+    this.#unwatch?.();
     return this.#listener.stop(graceMs);
+  }
+
+  /** The name may belong to a new virtual host before the next periodic check. The microtask keeps the closing out of the metadata's update. */
+  #vhostDeleted(vhost: string): void {
+    queueMicrotask(() => {
+      for (const connection of this.#connections) connection.vhostDeleted(vhost);
+    });
   }
 
   #sum(countOf: (connection: Connection) => number): number {

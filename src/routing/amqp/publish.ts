@@ -1,10 +1,11 @@
 /** Checks the messages of a publisher, and finds their queues. */
+import { amqpLimits } from "../../base/amqp/amqp-limits.js";
 import { onExchange } from "../../base/amqp/amqp-permissions.js";
 import { describeObject, exchangeNotFound, preconditionFailed } from "../../base/amqp/amqp-refusals.js";
 import { fieldOf, withoutField } from "../../base/amqp/field-table.js";
 import type { AmqpMessage } from "../../base/amqp/message.js";
 import { delayMsOf } from "../../base/amqp/message-delay.js";
-import { tableBytes } from "../../base/amqp/table-codec.js";
+import { decodedBytes, tableBytes } from "../../base/amqp/table-codec.js";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import type { Usage } from "../../security/quotas/meter.js";
@@ -64,7 +65,9 @@ export class MessageRouter {
     if (exchange === undefined) return undefined;
     if (exchange.internal) throw new QuireError("PERMISSION_DENIED", `cannot publish to internal ${describeObject("exchange", exchange)}`);
     const { queues, delayed } = this.#topology.route(exchange, message);
-    return { queues, delayed, message: withoutBlindCopies(message) };
+    const routed = { queues, delayed, message: withoutBlindCopies(message) };
+    if (queues.length > 1) checkCopies(routed);
+    return routed;
   }
 
   #refuse({ exchange: name }: AmqpMessage): never {
@@ -103,6 +106,12 @@ function checkProperties({ properties: { expiration, userId, headers } }: AmqpMe
   for (const name of ["CC", "BCC"]) {
     if ((fieldOf(headers, name)?.type ?? "A") !== "A") throw preconditionFailed(`invalid message: the header ${name} must be an array of routing keys`);
   }
+}
+
+function checkCopies({ message, queues }: RoutedMessage): void {
+  const [bytes, limit] = [queues.length * decodedBytes(message.properties.headers), amqpLimits.copiedHeaderBytes];
+  if (bytes > limit)
+    throw preconditionFailed(`the headers need ${bytes} bytes of memory for ${queues.length} queues; the limit is ${limit}: send fewer headers`);
 }
 
 function withoutBlindCopies(message: AmqpMessage): AmqpMessage {

@@ -130,3 +130,9 @@ test("a delay is a positive number of any type, or its digits", () => {
   const fields = [{ type: "s", value: 5 }, { type: "d", value: 6.5 }, textField("7"), textField("soon"), { type: "I", value: -1 }, { type: "t", value: true }];
   assert.deepEqual(fields.map(delayOf), [5, 6, 7, 0, 0, 0]);
 });
+
+test("a header of types that no frame could carry is not decoded", () => {
+  const value = encodeTable([["a", { type: "x", value: Buffer.alloc(limits.requestBytes) }]]);
+  const { properties } = messageOfRecord({ headers: [{ key: "amqp-types", value }] }, "q");
+  assert.equal(properties.headers[0][0], "amqp-types");
+});

@@ -6,6 +6,7 @@ import type { TopologyCall } from "../../../routing/amqp/topology-port.js";
 import type { Routing } from "../../../routing/routing.js";
 import type { SessionCall } from "../../../security/session-call.js";
 import type { Content, ContentMethod, Method, MethodKind } from "../codec/methods.js";
+import type { UnconfirmedMemory } from "../connection/unconfirmed-memory.js";
 
 export interface ChannelConnection {
   /** Unique in the cluster. */
@@ -22,6 +23,9 @@ export interface ChannelConnection {
   readonly clientProduct: string;
   /** A content header must fit into one frame. */
   readonly frameMax: number;
+  readonly unconfirmed: UnconfirmedMemory;
+  /** The number of consumers on all channels. */
+  consumers: number;
 }
 
 /** The functions that return a call throw if the login has ended. Each costs about a microsecond, so take one for a batch, not for each message. */

@@ -13,7 +13,7 @@ import type { InputMemory } from "../connection/input-memory.js";
 import type { Output } from "../connection/output.js";
 import { AmqpException, closeFieldsOf, replyOf } from "../reply-codes.js";
 import type { ChannelConnection, ChannelPart, ChannelParts, ChannelPort, Handled } from "./channel-port.js";
-import { type Command, CommandQueue } from "./command-queue.js";
+import { type Command, CommandQueue, runningBytesOf } from "./command-queue.js";
 import { ContentAssembler, type Publish } from "./content-assembler.js";
 import { handleMethod, isRequest, isSettlement } from "./handle-method.js";
 
@@ -218,19 +218,22 @@ export class Channel implements ChannelPort {
     try {
       const handled = this.#handle(command);
       if (handled === undefined) return;
-      this.#running = handled.catch((error: unknown) => this.fail(error, cause)).then(this.#handled);
+      const bytes = runningBytesOf(command);
+      this.#host.memory.queuedBytes += bytes;
+      this.#running = handled.catch((error: unknown) => this.fail(error, cause)).then(() => this.#handled(bytes));
       this.#forParts("flush");
     } catch (error) {
       this.fail(error, cause);
     }
   }
 
-  readonly #handled = (): void => {
+  #handled(bytes: number): void {
+    this.#host.memory.queuedBytes -= bytes;
     this.#running = undefined;
     if (this.#queue.first === undefined) this.#forParts("flush");
     else this.resume();
     this.#host.progressed();
-  };
+  }
 
   #handle(command: Exclude<Command, { kind: "finish" }>): Handled {
     switch (command.kind) {
@@ -258,12 +261,7 @@ export class Channel implements ChannelPort {
   async #publishLarge(publish: Publish): Promise<void> {
     const { memory, progressed } = this.#host;
     const bytes = publish.body.length;
-    memory.queuedBytes += bytes;
-    try {
-      await this.#publish(publish);
-    } finally {
-      memory.queuedBytes -= bytes;
-    }
+    await this.#publish(publish);
     const written = this.parts.publishing.settled?.();
     if (written === undefined) return;
     memory.writingBytes += bytes;

@@ -1,4 +1,5 @@
 import { Fifo } from "../../../base/algorithms/fifo.js";
+import { decodedBytes } from "../../../base/amqp/table-codec.js";
 import { KIB } from "../../../base/limits.js";
 import type { Method } from "../codec/methods.js";
 import type { InputMemory } from "../connection/input-memory.js";
@@ -9,6 +10,8 @@ export type Command = Method | Publish | OversizedPublish | { readonly kind: "fi
 
 const COMMAND_BYTES = 256;
 const READ_BUFFER_BYTES = 64 * KIB;
+/** The memory of a decoded table for each byte on the wire, at worst. */
+const DECODED_FACTOR = 50;
 
 /** The commands that wait for a channel, and their memory. */
 export class CommandQueue {
@@ -54,5 +57,12 @@ const detached = (bytes: Buffer): Buffer => (bytes.length < READ_BUFFER_BYTES ? 
 function bytesOf(command: Command): number {
   if (command.kind === "publish") return command.header.length + command.body.length;
   // The strings of a table are slices of a read buffer.
-  return "arguments" in command && command.arguments.length > 0 ? READ_BUFFER_BYTES : 0;
+  return "arguments" in command && command.arguments.length > 0 ? READ_BUFFER_BYTES + decodedBytes(command.arguments) : 0;
+}
+
+/** Returns the memory of a command whose handler waits. Small ones do not count, so that many waiting channels do not stop their connection. */
+export function runningBytesOf(command: Command): number {
+  const tableBytes = "arguments" in command ? decodedBytes(command.arguments) : 0;
+  const bytes = command.kind === "publish" ? DECODED_FACTOR * command.header.length + command.body.length : tableBytes;
+  return bytes > READ_BUFFER_BYTES ? bytes : 0;
 }

@@ -54,7 +54,9 @@ export class Consuming implements ConsumingPart {
         this.#endTurnSoon();
       },
       cancelled: ({ tag }) => this.#byTag.delete(tag),
-      closed: (consumer) => this.#open.delete(consumer),
+      closed: (consumer) => {
+        if (this.#open.delete(consumer)) port.connection.consumers -= 1;
+      },
     };
   }
 
@@ -133,6 +135,7 @@ export class Consuming implements ConsumingPart {
     const consumer = new Consumer(this.#host, { queue, method, tag, prefetch: this.#prefetch });
     await consumer.subscribe();
     this.#open.add(consumer);
+    this.#port.connection.consumers += 1;
     this.#byTag.set(tag, consumer);
     if (!method.noWait) this.#port.send({ kind: "basic.consume-ok", consumerTag: tag });
     consumer.start();
@@ -165,7 +168,10 @@ export class Consuming implements ConsumingPart {
 
   #newTag({ consumerTag: tag }: Method<"basic.consume">): string {
     if (this.#byTag.has(tag) || this.#replies?.tag === tag) throw new AmqpException("NOT_ALLOWED", `attempt to reuse consumer tag '${tag}'`);
-    const { consumersPerChannel: max } = amqpLimits;
+    const { consumersPerChannel: max, consumersPerConnection: totalMax } = amqpLimits;
+    if (this.#port.connection.consumers >= totalMax) {
+      throw new AmqpException("NOT_ALLOWED", `reached maximum (${totalMax}) of consumers per connection; open another connection`);
+    }
     if (this.#open.size >= max) throw new AmqpException("NOT_ALLOWED", `reached maximum (${max}) of consumers per channel; open another channel`);
     return tag === "" ? `amq.ctag-${Buffer.from(this.#port.routing.random.uuid().replaceAll("-", ""), "hex").toString("base64url")}` : tag;
   }

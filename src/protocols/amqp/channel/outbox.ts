@@ -20,6 +20,7 @@ export interface Refusal {
 
 interface Flight {
   readonly tag: number;
+  readonly memoryBytes: number;
   open: number;
   refusal: Refusal | undefined;
 }
@@ -31,7 +32,7 @@ interface Copy extends Published {
 
 /** Takes the messages of a channel to their queues, in one batch for each queue and turn. It keeps those that meet a full disk, and blocks the publisher. */
 export class Outbox {
-  readonly #port: Pick<ChannelPort, "hold" | "isOpen"> & { readonly routing: Pick<ChannelPort["routing"], "clock"> };
+  readonly #port: Pick<ChannelPort, "hold" | "isOpen" | "connection"> & { readonly routing: Pick<ChannelPort["routing"], "clock"> };
   readonly #events: OutboxEvents;
   readonly #batches = new Map<AmqpQueue, Copy[]>();
   readonly #sending = new Set<Promise<void>>();
@@ -47,7 +48,7 @@ export class Outbox {
 
   /** The message must have a queue. */
   add(routed: RoutedMessage, tag: number): void {
-    const flight: Flight = { tag, open: routed.queues.length, refusal: undefined };
+    const flight: Flight = { tag, memoryBytes: this.#port.connection.unconfirmed.add(routed), open: routed.queues.length, refusal: undefined };
     const sequence = this.#sequence++;
     for (const queue of routed.queues) {
       const { message, delayMs } = copyFor(routed, queue);
@@ -95,7 +96,9 @@ export class Outbox {
 
   #finish(queue: AmqpQueue, { flight }: Copy, error: QuireError | undefined): void {
     if (error !== undefined) flight.refusal ??= { queue, error };
-    if (--flight.open === 0) this.#events.finished(flight.tag, flight.refusal);
+    if (--flight.open > 0) return;
+    this.#port.connection.unconfirmed.remove(flight.memoryBytes);
+    this.#events.finished(flight.tag, flight.refusal);
   }
 
   #park(queue: AmqpQueue, copy: Copy, error: QuireError, call: SessionCall): void {

@@ -1,7 +1,7 @@
 import { amqpLimits } from "../../../base/amqp/amqp-limits.js";
 import { preconditionFailed } from "../../../base/amqp/amqp-refusals.js";
 import type { AmqpMessage } from "../../../base/amqp/message.js";
-import { tableBytes } from "../../../base/amqp/table-codec.js";
+import { decodedBytes, tableBytes } from "../../../base/amqp/table-codec.js";
 import type { AmqpQueue, Published } from "../../../routing/amqp/amqp-queue.js";
 import { copyFor, type RoutedMessage } from "../../../routing/amqp/publish.js";
 import type { ChannelPort } from "./channel-port.js";
@@ -68,7 +68,7 @@ export class Transaction {
   /** A small message keeps the whole buffer in which it arrived. At the commit, each queue gets a copy of the body. */
   #reserve({ body, properties }: AmqpMessage, copies: number): void {
     const kept = body.buffer === this.#lastBuffer ? 0 : body.buffer.byteLength - body.length;
-    const bytes = kept + copies * (body.length + OBJECT_BYTES + tableBytes(properties.headers ?? []));
+    const bytes = kept + decodedBytes(properties.headers) + copies * (body.length + OBJECT_BYTES + tableBytes(properties.headers ?? []));
     const limit = amqpLimits.transactionBytes;
     if (this.#bytes + bytes > limit)
       throw preconditionFailed(`the transaction would hold ${this.#bytes + bytes} bytes; the limit is ${limit}: commit more often`);

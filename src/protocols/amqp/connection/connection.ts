@@ -98,6 +98,10 @@ export class Connection implements ProtocolConnection {
     else if (this.#state === "open") this.#vhost?.inspect(elapsedMs);
   }
 
+  vhostDeleted(vhost: string): void {
+    this.#vhost?.vhostDeleted(vhost);
+  }
+
   drain(why: QuireError): void {
     this.#fail(forced(why.message), undefined);
   }
@@ -181,6 +185,8 @@ export class Connection implements ProtocolConnection {
     if (this.#vhost === undefined || channel === 0 || type === FrameType.heartbeat) {
       throw new AmqpException("UNEXPECTED_FRAME", `a frame of type ${type} is not expected on channel ${channel}`);
     }
+    // These must not wait in a channel, which would not count their tables.
+    if (method?.kind.startsWith("connection.") === true) throw new AmqpException("COMMAND_INVALID", `a client cannot send '${method.kind}' on a channel`);
     this.#vhost.channels.receive(frame, method);
     const [bytes, limit] = [this.#memory.incompleteBytes, amqpLimits.incompleteBytes];
     if (bytes > limit) throw new AmqpException("RESOURCE_ERROR", `incomplete messages have ${bytes} bytes; the limit is ${limit}; send fewer at a time`);

@@ -11,6 +11,7 @@ import { Channels } from "./channels.js";
 import { type Agreed, vhostRefused } from "./handshake.js";
 import { Holds } from "./holds.js";
 import { updateSecret } from "./log-in.js";
+import { UnconfirmedMemory } from "./unconfirmed-memory.js";
 
 export interface VhostSessionOptions extends Pick<ChannelHost, "output" | "memory" | "fail" | "progressed"> {
   readonly edge: AmqpEdge;
@@ -48,7 +49,8 @@ export class VhostSession {
         progressed();
       },
     });
-    const connection = { id, closed, user, address: session.address, capabilities, clientProduct, frameMax };
+    const unconfirmed = new UnconfirmedMemory((until) => this.holds.add(until, undefined));
+    const connection = { id, closed, user, address: session.address, capabilities, clientProduct, frameMax, unconfirmed, consumers: 0 };
     const turn = () => session.quotaOf(clientId).turn({ requestsPerSecond: 1 }, session.closed);
     const shared = { vhost, routing, logger, metrics, connection, output, memory, holds: this.holds };
     this.channels = new Channels({ ...shared, createParts, call, turn, fail, progressed }, channelMax);
@@ -58,10 +60,16 @@ export class VhostSession {
   }
 
   inspect(elapsedMs: number): void {
-    const { edge, agreed, fail } = this.#options;
+    const { edge, agreed } = this.#options;
     const { view, amqp } = edge.routing;
     this.holds.inspect(elapsedMs);
-    if (view.ready && !amqp.topology.hasVhost(agreed.vhost)) fail(forced(`vhost '${agreed.vhost}' is deleted`), undefined);
+    // A snapshot reports no single deletion.
+    if (view.ready && !amqp.topology.hasVhost(agreed.vhost)) this.vhostDeleted(agreed.vhost);
+  }
+
+  vhostDeleted(vhost: string): void {
+    const { agreed, fail } = this.#options;
+    if (vhost === agreed.vhost) fail(forced(`vhost '${vhost}' is deleted`), undefined);
   }
 
   async updateSecret({ newSecret }: Method<"connection.update-secret">): Promise<void> {

@@ -16,7 +16,7 @@ export interface Binding extends StoredBinding {
 export interface BindingIndex {
   add(binding: Binding): void;
   delete(binding: Binding): void;
-  /** Adds the matching bindings to `found`, possibly more than once. */
+  /** Adds the matching bindings to `found`, each once. */
   match(keys: readonly string[], headers: FieldTable | undefined, found: Binding[]): void;
 }
 
@@ -48,7 +48,9 @@ function topicIndex(): BindingIndex {
     add: (binding) => trie.add(binding.routingKey, binding),
     delete: (binding) => trie.delete(binding.routingKey, binding),
     match(keys, _headers, found) {
-      for (const key of keys) trie.match(key, found);
+      // Thousands of keys in `CC` could each match thousands of bindings.
+      const matched = keys.length > 1 ? new Set<object>() : undefined;
+      for (const key of keys) trie.match(key, found, matched);
     },
   };
 }

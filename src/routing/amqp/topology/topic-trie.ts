@@ -47,8 +47,8 @@ export class TopicTrie<Value> {
     for (; node?.parent !== undefined && !node.values?.size && !node.children?.size; node = node.parent) node.parent.children?.delete(node.word);
   }
 
-  /** Adds the values of the matching patterns to `found`, each once. */
-  match(key: string, found: Value[]): void {
+  /** Adds the values of the matching patterns to `found`, each once. @param matched the patterns that earlier keys have matched, which are left out */
+  match(key: string, found: Value[], matched?: Set<object>): void {
     let nodes: Node<Value>[] = [];
     this.#step += 1;
     this.#reach(this.#root, nodes);
@@ -63,7 +63,11 @@ export class TopicTrie<Value> {
       if (next.length === 0) return;
       nodes = next;
     }
-    for (const { values } of nodes) if (values !== undefined) for (const value of values) found.push(value);
+    for (const { values } of nodes) {
+      if (values === undefined || matched?.has(values) === true) continue;
+      matched?.add(values);
+      for (const value of values) found.push(value);
+    }
   }
 
   /** Adds a node, and the `#` after it, which may match no word. */

@@ -86,7 +86,7 @@ export function openChannel({ capabilities = ["consumer_cancel_notify"], clientP
   const port = {
     ...{ id: 1, vhost: "/", logger: recordingLogger(warnings) },
     routing: { clock, amqp, random: { uuid: () => crypto.randomUUID() } },
-    connection: { address: "client:1", capabilities: new Set(capabilities), frameMax: 4_096, clientProduct },
+    connection: { address: "client:1", capabilities: new Set(capabilities), frameMax: 4_096, clientProduct, consumers: 0 },
     get isOpen() {
       return client.failure === "";
     },
@@ -119,7 +119,7 @@ export function openChannel({ capabilities = ["consumer_cancel_notify"], clientP
     consuming.flush();
     return received();
   };
-  return { ...queues, consuming, clock, client, warnings, run, received };
+  return { ...queues, connection: port.connection, consuming, clock, client, warnings, run, received };
 }
 
 export const qos = (prefetchCount: number, global = false): ConsumingMethod => ({ kind: "basic.qos", prefetchSize: 0, prefetchCount, global });

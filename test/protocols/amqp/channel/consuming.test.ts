@@ -241,3 +241,21 @@ test("direct replies arrive until their consumer is cancelled, and are dropped o
   await run(cancel(REPLY_TO));
   assert.deepEqual([consuming.replyAddress, client.reply], [undefined, undefined]);
 });
+
+test("a consumer keeps neither a large table nor the buffer in which its arguments arrived", async () => {
+  const { a, run } = openChannel();
+  const read = Buffer.alloc(1_000, "first");
+  const offset = ["x-stream-offset", { type: "S", value: read.subarray(0, 5) }] as const;
+  await run(consume("a", { arguments: [["other", { type: "S", value: read }], offset] }));
+  read.fill(0);
+  assert.deepEqual(a.consumer?.arguments, [["x-stream-offset", textField("first")]]);
+});
+
+test("the consumers of all channels of a connection are limited, and a cancelled one makes room", async () => {
+  const { connection, client, run } = openChannel();
+  connection.consumers = amqpLimits.consumersPerConnection - 1;
+  await run(consume("a"), cancel("a"), consume("b"));
+  assert.equal(client.failure, "");
+  await run(consume("c"));
+  assert.match(client.failure, /^NOT_ALLOWED .* consumers per connection/);
+});

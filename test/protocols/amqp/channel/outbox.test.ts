@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { amqpLimits } from "../../../../src/base/amqp/amqp-limits.js";
 import { QuireError } from "../../../../src/base/errors.js";
 import { Outbox } from "../../../../src/protocols/amqp/channel/outbox.js";
+import { UnconfirmedMemory } from "../../../../src/protocols/amqp/connection/unconfirmed-memory.js";
 import { FakeClock, settle } from "../../../support/fake-clock.js";
 
 const DISK_FULL = new QuireError("DISK_FULL", "full");
@@ -16,7 +17,7 @@ function fakeQueue() {
         resolve(new Map(error === undefined ? [] : copies.map((_, at) => [at, error])));
         return settle();
       };
-      batches.push({ bodies: copies.map(({ message }) => message.body), answer });
+      batches.push({ bodies: copies.map(({ message }) => message.tag), answer });
     });
   return { batches, publish, backlog: () => undefined };
 }
@@ -24,10 +25,11 @@ function fakeQueue() {
 function setUp() {
   const clock = new FakeClock();
   const [outcomes, holds] = [[], []];
-  const port = { routing: { clock }, isOpen: true, hold: (until, reason) => holds.push({ until, reason }) };
+  const hold = (until, reason?) => holds.push({ until, reason });
+  const port = { routing: { clock }, isOpen: true, hold, connection: { unconfirmed: new UnconfirmedMemory(hold) } };
   const outbox = new Outbox(port, { finished: (tag, refusal) => outcomes.push([tag, refusal?.error.reason]), flush() {} });
   const publish = (queues, ...tags) => {
-    for (const tag of tags) outbox.add({ message: { body: tag }, queues, delayed: new Set() }, tag);
+    for (const tag of tags) outbox.add({ message: { tag, body: Buffer.alloc(0), properties: {} }, queues, delayed: new Set() }, tag);
     outbox.flush({});
   };
   const nextAttempt = () => {
@@ -83,4 +85,22 @@ test("a closed channel stops waiting for disk space", async () => {
   await queue.batches[1].answer(DISK_FULL);
   await outbox.settled();
   assert.deepEqual(outcomes, [[1, "DISK_FULL"]]);
+});
+
+test("publishes pause while small messages keep much memory, in their headers or their read buffers", async () => {
+  const headers = [["a", { type: "A", value: Array(amqpLimits.unconfirmedBytes / 1_024).fill({ type: "V" }) }]];
+  for (const messageOf of [
+    () => ({ body: Buffer.alloc(0), properties: { headers } }),
+    () => ({ body: Buffer.alloc(amqpLimits.unconfirmedBytes / 8).subarray(0, 1), properties: {} }),
+  ]) {
+    const { outbox, holds, queue } = setUp();
+    const add = (tag) => outbox.add({ message: messageOf(), queues: [queue], delayed: new Set() }, tag);
+    for (let tag = 1; tag < 8; tag++) add(tag);
+    assert.equal(holds.length, 0);
+    add(8);
+    assert.equal(holds.length, 1);
+    outbox.flush({});
+    await queue.batches[0].answer();
+    await holds[0].until;
+  }
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { FieldTable } from "../../../../src/base/amqp/field-table.js";
 import { KIB, MIB } from "../../../../src/base/limits.js";
 import { FrameType } from "../../../../src/protocols/amqp/codec/frames.js";
 import { encoded, frameOf, methodOf, type RawClient } from "../../../support/amqp/raw-client.js";
@@ -131,4 +132,36 @@ test("large messages wait while others are being written, and nobody is closed f
   written.open();
   await scene.settle();
   assert.deepEqual([scene.messages.length, scene.sockets.budget.bytes], [2, 0]);
+});
+
+/** Has 4 KB on the wire, and 4,000 objects in memory. */
+const MANY_VALUES: FieldTable = [["a", { type: "A", value: Array(4_000).fill({ type: "V" }) }]];
+
+test("a connection is not read while a handler waits with a huge table or a large body", async () => {
+  for (const send of [
+    (client: RawClient, channel: number) => client.send(channel, "queue.declare", { arguments: MANY_VALUES }),
+    (client: RawClient, channel: number) => client.publish(channel, "", { properties: { headers: MANY_VALUES } }),
+    (client: RawClient, channel: number) => client.publish(channel, Buffer.alloc(200 * KIB)),
+  ]) {
+    const scene = await ListenerScene.start();
+    const client = await scene.connect({ channels: 3 });
+    const handled = gate();
+    scene.onEvent = () => handled.promise;
+    for (const channel of [1, 2, 3]) send(client, channel);
+    await scene.settle();
+    assert.equal(scene.events.length, 1);
+    handled.open();
+    await scene.settle();
+    assert.deepEqual([scene.events.length, scene.sockets.budget.bytes], [3, 0]);
+  }
+});
+
+test("a method of the connection does not wait in a paused channel with its table", async () => {
+  const scene = await ListenerScene.start();
+  const client = await scene.connect();
+  const handled = gate();
+  scene.onEvent = () => handled.promise;
+  client.send(1, "queue.declare");
+  assert.match(await scene.refusalOf(client.call(1, "connection.start-ok", { clientProperties: MANY_VALUES }, "connection.tune")), /^503 /);
+  handled.open();
 });

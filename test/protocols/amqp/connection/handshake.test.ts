@@ -4,6 +4,8 @@ import { fieldOf, textField } from "../../../../src/base/amqp/field-table.js";
 import { encodeTable } from "../../../../src/base/amqp/table-codec.js";
 import { PROTOCOL_HEADER } from "../../../../src/protocols/amqp/codec/frames.js";
 import { credentialsInPassword } from "../../../../src/security/logins/login-policy.js";
+import { connection, LoginFixture } from "../../../security/logins/login-fixture.js";
+import { MockProvider, signingKey } from "../../../security/logins/mock-provider.js";
 import { methodFrame } from "../../../support/amqp/raw-client.js";
 import { kindsOf, ListenerScene, type SceneOptions } from "./listener-scene.js";
 
@@ -152,4 +154,34 @@ test("a deleted virtual host closes its connections with 320", async () => {
   const client = await scene.connect();
   scene.vhosts.clear();
   assert.equal(await scene.refusalOf(client.next(1, "basic.deliver")), "320 CONNECTION_FORCED - vhost '/' is deleted");
+});
+
+test("a virtual host that is created again at once keeps no connection, and other hosts keep theirs", async () => {
+  const scene = await ListenerScene.start();
+  scene.vhosts.add("shop");
+  const [client, other] = [await scene.connect({ vhost: "shop" }), await scene.connect()];
+  scene.vhosts.delete("shop");
+  scene.changed([{ kind: "vhost", vhost: "shop" }]);
+  scene.vhosts.add("shop");
+  assert.equal(await scene.refusalOf(client.next(1, "basic.deliver")), "320 CONNECTION_FORCED - vhost 'shop' is deleted");
+  assert.deepEqual(kindsOf(other), []);
+});
+
+test("a JWT in the password logs in with its roles, and an update with other roles closes the connection", async (context) => {
+  const key = await signingKey("key");
+  const provider = await MockProvider.start(key);
+  context.after(() => provider.close());
+  const { logins, clock } = new LoginFixture({ issuer: provider.issuer });
+  const jwtOf = (groups: string[], hours: number) =>
+    key.sign({ iss: provider.issuer, aud: "quire", sub: "ann", groups, exp: clock.wallMs() / 1_000 + 3_600 * hours });
+  const [first, later, other] = await Promise.all([jwtOf(["shop"], 1), jwtOf(["shop"], 2), jwtOf([], 1)]);
+  // The simulated network does not wait for real work, so the signatures are verified in advance.
+  for (const secret of [first, later, other]) await logins.logIn({ kind: "jwt", secret }, connection("10.0.0.1:1"), new AbortController().signal);
+  const { scene, access } = await secured({ guards: { logins } });
+  access.apply({ kind: "change-rules", add: [{ ...RULE, principal: "role:oidc:shop" }], remove: [] });
+  const client = await scene.connect({ user: "", password: first });
+  assert.equal(scene.port.connection.user, "oidc:ann");
+  assert.match(await scene.refusalOf(scene.dial().open({ password: other })), /^530 .* refused for user 'oidc:ann'/);
+  await scene.net.until(client.call(0, "connection.update-secret", { newSecret: Buffer.from(later) }));
+  assert.match(await scene.refusalOf(client.call(0, "connection.update-secret", { newSecret: Buffer.from(other) })), /^320 .* other roles/);
 });

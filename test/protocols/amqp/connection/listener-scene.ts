@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import type { AmqpMessage } from "../../../../src/base/amqp/message.js";
 import type { QuireError } from "../../../../src/base/errors.js";
 import { KIB } from "../../../../src/base/limits.js";
+import type { AmqpChange } from "../../../../src/cluster/amqp-info.js";
 import type { ClientGuards } from "../../../../src/listener/client-guards.js";
 import { ClientSession } from "../../../../src/listener/client-session.js";
 import type { ListenerLimits } from "../../../../src/listener/listener-limits.js";
@@ -49,6 +50,8 @@ export class ListenerScene {
   /** What the parts wait for before they have settled. */
   written: Promise<void> | undefined;
   evict: (why: QuireError) => void = () => {};
+  /** Reports changes of the metadata to the listener. */
+  changed: (changes: readonly AmqpChange[]) => void = () => {};
   /** Runs after an event is recorded, and gives the result of the part. */
   onEvent: (event: string, port: ChannelPort) => Handled = () => undefined;
 
@@ -56,7 +59,12 @@ export class ListenerScene {
     const { fixture, guards } = guardsFixture(overrides);
     const { clock, metrics } = fixture;
     const logger = recordingLogger(this.warnings);
-    const view = { ready: true, featureLevel: 9, clusterId: "cluster" };
+    const hasVhost = (vhost: string): boolean => this.vhosts.has(vhost);
+    const watch = (changed: typeof this.changed) => {
+      this.changed = changed;
+      return () => {};
+    };
+    const view = { ready: true, featureLevel: 9, clusterId: "cluster", amqp: { hasVhost, watch } };
     const listenSockets: ListenSockets = (options) =>
       this.net.server.ports.listenSockets({
         ...options,
@@ -66,7 +74,7 @@ export class ListenerScene {
       this.evict = evict;
       return { end: async () => void this.events.push("exclusive queues end") };
     };
-    const amqp = { topology: { hasVhost: (vhost: string) => this.vhosts.has(vhost), catchUp: () => undefined }, temporary: { openConnection } };
+    const amqp = { topology: { hasVhost, catchUp: () => undefined }, temporary: { openConnection } };
     const routing = { view, clock, random: { uuid: () => "id" }, amqp } as unknown as Routing;
     this.fixture = fixture;
     this.guards = guards;

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { AmqpMessage } from "../../../../src/base/amqp/message.js";
 import type { BindingSpec, ExchangeInfo, ExchangeSpec, PolicySpec } from "../../../../src/base/amqp/topology.js";
 import type { AmqpQueue } from "../../../../src/routing/amqp/amqp-queue.js";
+import { type Binding, CREATE_INDEX } from "../../../../src/routing/amqp/topology/binding-index.js";
 import { Router } from "../../../../src/routing/amqp/topology/router.js";
 import { exchangeSpec, messageTo, policySpec, toExchange, toQueue } from "../../../support/amqp/specs.js";
 
@@ -78,4 +79,14 @@ test("only the queues that are reached solely through a delaying exchange are de
     ],
   );
   assert.deepEqual(route(messageTo("x", "k")), { queues: ["both", "behind"], delayed: new Set(["behind"]) });
+});
+
+test("a binding that matches many keys of a message is found once", () => {
+  const [index, found] = [CREATE_INDEX.topic(), [] as Binding[]];
+  for (const pattern of ["#", "b"]) index.add({ ...toQueue("x", "q", pattern), exchangeId: 1 });
+  index.match(["a", "b", "c"], undefined, found);
+  assert.deepEqual(
+    found.map(({ routingKey }) => routingKey),
+    ["#", "b"],
+  );
 });

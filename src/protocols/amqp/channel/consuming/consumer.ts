@@ -2,6 +2,7 @@ import { amqpLimits } from "../../../../base/amqp/amqp-limits.js";
 import { onQueue } from "../../../../base/amqp/amqp-permissions.js";
 import { describeObject, preconditionFailed } from "../../../../base/amqp/amqp-refusals.js";
 import { type FieldTable, fieldOf, integerOf } from "../../../../base/amqp/field-table.js";
+import { pack, unpack } from "../../../../base/amqp/packed.js";
 import { tableBytes } from "../../../../base/amqp/table-codec.js";
 import { jsonOfTable } from "../../../../base/amqp/table-json.js";
 import { assert } from "../../../../base/assert.js";
@@ -63,7 +64,7 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
     this.queue = queue;
     this.description = `${host.port.connection.address} ${tag}`;
     this.exclusive = method.exclusive;
-    this.arguments = method.arguments;
+    this.arguments = keptArguments(method.arguments);
     this.#host = host;
     this.#noAck = method.noAck;
     this.#prefetch = prefetch;
@@ -183,7 +184,7 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
     return {
       ...{ queue: { vhost, name: this.queue.spec.name }, tag, noAck: this.#noAck, exclusive, prefetch: this.#prefetch, timeoutMs },
       ...{ nodeId: routing.view.self, address: connection.address, channel: id, user: connection.user },
-      arguments: tableBytes(this.arguments) <= amqpLimits.listedArgumentsBytes ? jsonOfTable(this.arguments) : {},
+      arguments: jsonOfTable(this.arguments),
     };
   }
 
@@ -194,4 +195,14 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
     const { spec } = this.queue;
     throw preconditionFailed(`invalid arg '${name}' for ${describeObject("queue", spec)}: expected an integer${min === 0 ? " of at least 0" : ""}`, spec);
   }
+}
+
+const USED_ARGUMENTS = ["x-priority", "x-consumer-timeout", "x-stream-offset"];
+
+/** Returns a small copy, because a consumer lives long, and the table keeps a read buffer in memory. @throws QuireError PRECONDITION_FAILED */
+function keptArguments(given: FieldTable): FieldTable {
+  const limit = amqpLimits.consumerArgumentsBytes;
+  const kept = tableBytes(given) <= limit ? given : given.filter(([name]) => USED_ARGUMENTS.includes(name));
+  if (tableBytes(kept) <= limit) return unpack(pack({ arguments: kept })).arguments;
+  throw preconditionFailed(`the arguments ${USED_ARGUMENTS.join(", ")} have ${tableBytes(kept)} bytes; the limit is ${limit}`);
 }
