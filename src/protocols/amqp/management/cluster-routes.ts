@@ -17,7 +17,7 @@ import { listed, listedByName, withColumns } from "./list-query.js";
 import { type ApiRequest, nodeName, type Routes } from "./route.js";
 
 const DESCRIBE_CLUSTER: Permission = { operation: "describe", resource: "cluster", name: "" };
-const ALTER_CLUSTER: Permission = { operation: "alter", resource: "cluster", name: "" };
+export const ALTER_CLUSTER: Permission = { operation: "alter", resource: "cluster", name: "" };
 const PAGE = 1_000;
 const HEALTHY = ok({ status: "ok" });
 

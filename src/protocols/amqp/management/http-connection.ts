@@ -94,18 +94,18 @@ export class HttpConnection implements ProtocolConnection {
     await this.#reserve(expectedBytes);
     if (headers.expect !== undefined) response.writeContinue();
     this.#enter("body");
-    const chunks: Buffer[] = [];
+    // A list of the chunks would cost far more memory if they arrive byte by byte.
+    const body = Buffer.allocUnsafe(expectedBytes);
     let bytes = 0;
     const reading = new Promise<void>((resolve, reject) => {
       request.on("end", resolve).on("data", (chunk: Buffer) => {
-        bytes += chunk.length;
-        if (bytes > bytesMax) reject(tooLarge());
-        else chunks.push(chunk);
+        if (bytes + chunk.length > body.length) reject(tooLarge());
+        else bytes += chunk.copy(body, bytes);
       });
     });
     await abortable(reading, this.#accepted.session.signal);
     this.#enter("handling");
-    return Buffer.concat(chunks);
+    return body.subarray(0, bytes);
   }
 
   #reserve(bytes: number): Promise<void> {

@@ -6,11 +6,12 @@ import type { Listener, ListenerParts } from "../../../listener/listener.js";
 import type { SessionLogin } from "../../../listener/session-login.js";
 import { logInAs } from "../connection/log-in.js";
 import { checkHost, checkNotFromPage } from "./browser-rules.js";
-import { clusterRoutes } from "./cluster-routes.js";
+import { ALTER_CLUSTER, clusterRoutes } from "./cluster-routes.js";
 import { HttpConnection, type HttpRequest } from "./http-connection.js";
-import { type Answer, badRequest, HttpProblem } from "./http-problem.js";
+import { type Answer, HttpProblem } from "./http-problem.js";
 import { messageRoutes } from "./message-routes.js";
 import { queueRoutes } from "./queue-routes.js";
+import { readJson } from "./read-json.js";
 import { findRoute, type ManagedBroker, type Routes, shortText } from "./route.js";
 import { topologyRoutes } from "./topology-routes.js";
 
@@ -62,12 +63,15 @@ class ManagementApi {
     if (session.login.isAnonymous) checkHost(headers, hosts);
     const { name: route, handle, parameters, query } = findRoute(ROUTES, method, url);
     for (const [name, value] of Object.entries(parameters)) if (name !== "key") shortText(`the ${name} in the path`, value);
-    const timeoutMs = route.startsWith("POST definitions") ? amqpLimits.managementImportMs : amqpLimits.requestMs;
+    const isImport = route.startsWith("POST definitions");
+    const timeoutMs = isImport ? amqpLimits.managementImportMs : amqpLimits.requestMs;
     const call = session.call(route, { clientId: "", timeoutMs });
     await call.turn({ requestsPerSecond: 1 });
     const { vhost, name = "" } = parameters;
     if (vhost !== undefined) await call.require([onVhost("describe", vhost)]);
-    const body = method === "PUT" || method === "POST" ? objectOf(await readBody()) : {};
+    if (isImport) await call.require([ALTER_CLUSTER]);
+    const valuesMax = isImport ? Number.POSITIVE_INFINITY : amqpLimits.managementBodyValues;
+    const body = method === "PUT" || method === "POST" ? readJson(await readBody(), valuesMax) : {};
     await topology.catchUpIfPossible(call);
     if (vhost !== undefined && !topology.hasVhost(vhost)) throw vhostNotFound(vhost);
     const at = { vhost: vhost ?? "", name };
@@ -94,16 +98,4 @@ async function logIn(login: SessionLogin, authorization: string | undefined): Pr
   const [user = "", ...password] = Buffer.from(secret, "base64").toString().split(":");
   if (password.length === 0) throw new HttpProblem(401, "the header Authorization is neither Basic with a user and a password, nor Bearer");
   return await logInAs(login, { user, password: password.join(":") }, "");
-}
-
-function objectOf(body: Buffer): Record<string, unknown> {
-  let json: unknown;
-  try {
-    json = body.length === 0 ? {} : JSON.parse(body.toString());
-  } catch {
-    // The parser's message would quote the body, which may contain a password.
-    throw badRequest("the body is not JSON");
-  }
-  if (typeof json !== "object" || json === null || Array.isArray(json)) throw badRequest("the body is not a JSON object");
-  return json as Record<string, unknown>;
 }

@@ -37,6 +37,7 @@ test("the management API has the broker's TLS, users, rules and audit log, and l
   assert.equal((await callApi(ada, "POST exchanges/shop/amq.default/publish", message)).status, 401);
   assert.equal((await callApi(ada, "POST queues/shop/orders/get", { count: 1, ackmode: "ack_requeue_false" })).status, 401);
   assert.equal((await callApi(ada, "POST definitions/shop", { queues: [{ name: "own" }] })).status, 401);
+  assert.equal((await callApi(ada, "POST definitions/shop", "refused before it is parsed")).status, 401);
 
   for (const options of [{}, { auth: "guest:guest" }, { auth: "ada:wrong" }]) assert.equal((await callApi({ port, ca, ...options }, "GET whoami")).status, 401);
   await assert.rejects(callApi({ port }, "GET whoami"));
