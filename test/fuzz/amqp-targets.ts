@@ -9,6 +9,8 @@ import { FrameType } from "../../src/protocols/amqp/codec/frames.js";
 import { readMethod } from "../../src/protocols/amqp/codec/method-codec.js";
 import { METHODS, type MethodKind } from "../../src/protocols/amqp/codec/methods.js";
 import { AmqpException } from "../../src/protocols/amqp/reply-codes.js";
+import { packMessage } from "../../src/routing/amqp/temporary/queue/packed-message.js";
+import { ByteQueue, FrameReader as RelayReader, writeFrame } from "../../src/routing/amqp/temporary/relay/frames.js";
 import { encoded, methodFrame, methodOf } from "../support/amqp/raw-client.js";
 import type { Target } from "./target.js";
 
@@ -55,6 +57,28 @@ function readFrames(bytes: Buffer): unknown[] {
   return read;
 }
 
+function relayFrame(id: number, ofMessages: readonly MessageProperties[]): Buffer {
+  const bytes = new ByteQueue();
+  const messages = ofMessages.map((properties) => packMessage({ exchange: "", routingKey: "jobs", properties, body: Buffer.from("body") }));
+  writeFrame(bytes, { id, content: { kind: "ping" }, messages });
+  return bytes.take(bytes.length);
+}
+
+function readRelayFrames(bytes: Buffer): unknown[] {
+  const reader = new RelayReader();
+  const read: unknown[] = [];
+  reader.push(bytes.subarray(0, bytes.length >> 1));
+  reader.push(bytes.subarray(bytes.length >> 1));
+  for (let frame = reader.next(); frame !== undefined; frame = reader.next()) read.push(frame);
+  return read;
+}
+
+/** Corrects the length of the first frame's JSON, which a damage within it has changed. */
+function resealRelayFrame(bytes: Buffer): void {
+  const end = bytes.indexOf("]]", 8);
+  if (end >= 0) bytes.writeUInt32BE(end + (bytes[end + 2] === bytes[end] ? 3 : 2) - 8, 0);
+}
+
 export const amqpTargets: readonly Target[] = [
   { name: "an AMQP table", valid: () => [FLAT, NESTED].map(encodeTable), parse: (bytes) => readTable(bytes), refusals: ["INVALID_FIELD"] },
   {
@@ -64,4 +88,11 @@ export const amqpTargets: readonly Target[] = [
     refusals: ["INVALID_FIELD"],
   },
   { name: "AMQP frames", valid: () => [...amqpPublishes(1), Buffer.concat(amqpMethods(1))], parse: refusing(readFrames), refusals: ["INVALID_FIELD"] },
+  {
+    name: "frames of the relay for temporary queues",
+    valid: () => [relayFrame(0, []), relayFrame(1, PROPERTIES), Buffer.concat([relayFrame(2, [{}]), relayFrame(-2, [])])],
+    parse: readRelayFrames,
+    reseal: resealRelayFrame,
+    refusals: ["INVALID_FIELD"],
+  },
 ];

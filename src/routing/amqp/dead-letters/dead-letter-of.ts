@@ -17,7 +17,7 @@ export function deadLetterOf(message: AmqpMessage, death: Death): AmqpMessage {
   const { expiration: _nowInTheEntry, ...properties } = message.properties;
   const earlier = deathsOf(message);
   const same = earlier.find((entry) => textIn(entry, "queue") === death.queue && textIn(entry, "reason") === death.reason);
-  const newest = same === undefined ? newEntry(message, death) : withField(same, "count", longField((integerOf(fieldOf(same, "count")) ?? 0) + 1));
+  const newest = same === undefined ? newEntry(message, death) : withField(same, "count", longField(nextCount(same)));
   const entries = [newest, ...earlier.filter((entry) => entry !== same)];
   const summary = (which: "first" | "last"): Field[] => [
     [`x-${which}-death-exchange`, textField(message.exchange)],
@@ -51,6 +51,9 @@ function deathsOf({ isDeadLetter, properties }: AmqpMessage): FieldTable[] {
   const entries = isDeadLetter === true ? itemsOf(fieldOf(properties.headers, "x-death")) : [];
   return entries.flatMap((entry) => (entry.type === "F" ? [entry.value] : []));
 }
+
+/** A client of another protocol can write any count, and the result must fit into 64 bits. */
+const nextCount = (entry: FieldTable): number => Math.min((integerOf(fieldOf(entry, "count")) ?? 0) + 1, Number.MAX_SAFE_INTEGER);
 
 function newEntry({ exchange, routingKey, properties: { headers, expiration } }: AmqpMessage, { queue, reason, timeMs }: Death): FieldTable {
   const entry: FieldTable = [

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DeathReason } from "../../../../src/base/amqp/death-reason.js";
+import { type FieldTable, textField } from "../../../../src/base/amqp/field-table.js";
 import type { AmqpMessage } from "../../../../src/base/amqp/message.js";
 import { messageOfRecord, recordOfMessage } from "../../../../src/base/amqp/message-record.js";
 import { jsonOfTable, tableOfJson } from "../../../../src/base/amqp/table-json.js";
@@ -41,4 +42,15 @@ test("the deaths in the headers of a published message do not count", () => {
   const { properties } = die(MESSAGE, "a", "expired");
   const letter = die({ ...MESSAGE, properties }, "b", "expired");
   assert.deepEqual([[...queuesOfCycle(letter)], headersOf(letter)["x-first-death-queue"]], [["b"], "b"]);
+});
+
+test("a record of another protocol with the highest count can die again", () => {
+  const entry: FieldTable = [
+    ["count", { type: "l", value: 2n ** 63n - 1n }],
+    ["queue", textField("a")],
+    ["reason", textField("rejected")],
+  ];
+  const headers: FieldTable = [["x-death", { type: "A", value: [{ type: "F", value: entry }] }]];
+  const letter = die({ ...MESSAGE, properties: { headers }, isDeadLetter: true }, "a", "rejected");
+  assert.deepEqual(headersOf(letter)["x-death"], [{ count: Number.MAX_SAFE_INTEGER, queue: "a", reason: "rejected" }]);
 });

@@ -8,6 +8,8 @@ import { packMessage, unpackMessage } from "../../../../src/routing/amqp/tempora
 import { ByteQueue, FrameReader, writeFrame } from "../../../../src/routing/amqp/temporary/relay/frames.js";
 import { Link } from "../../../../src/routing/amqp/temporary/relay/link.js";
 import type { GuestNotes, OwnerNotes } from "../../../../src/routing/amqp/temporary/relay/notes.js";
+import { type QueueOwner, RemoteQueue } from "../../../../src/routing/amqp/temporary/relay/remote-queue.js";
+import { messageTo, queueSpec } from "../../../support/amqp/specs.js";
 import { FakeClock, settle } from "../../../support/fake-clock.js";
 
 const MESSAGES: AmqpMessage[] = [
@@ -55,11 +57,22 @@ test("the notes of a turn travel together, and a link is congested until the oth
 });
 
 test("bytes that are no frame end the link and its requests", async () => {
-  for (const bytes of [Buffer.alloc(8, 0xff), Buffer.from("\0\0\0\x01\0\0\0\0{")]) {
+  for (const bytes of [Buffer.alloc(8, 0xff), Buffer.from("\0\0\0\x01\0\0\0\0{"), Buffer.from("\0\0\0\x12\0\0\0\0[0,{},[[{},-1,1]]]x")]) {
     const { link, seen } = linkToTest();
     const answer = link.ask({ kind: "ping" });
     seen.pipe?.receive(bytes);
     await assert.rejects(answer, { wasSent: true });
     assert.deepEqual(seen.events, ["closed", "ended"]);
   }
+});
+
+test("a large message for many queues is refused before it can end the link", async () => {
+  const { link, seen } = linkToTest();
+  const owner = { nodeId: 2, parts: {}, connect: () => link } as unknown as QueueOwner;
+  const queue = new RemoteQueue(owner, { id: 1, spec: queueSpec("q"), ownerConnection: undefined });
+  const message = { ...messageTo(""), body: Buffer.alloc(16 * MIB) };
+  const answers = Array.from({ length: 40 }, () => queue.publish([{ message, delayMs: 0 }]));
+  await settle();
+  assert.deepEqual(seen.events, []);
+  assert.equal((await answers.at(-1))?.get(0)?.reason, "THROTTLED");
 });

@@ -245,3 +245,12 @@ test("a quota paces the deliveries", async () => {
   clock.advance(20_000);
   assert.equal(consumer.values.length, 100);
 });
+
+test("a dead letter that dies again waits for the next turn of the event loop", async () => {
+  const { queue, state } = fixture({ lengthMax: 0 });
+  const nextTurn = new Promise((resolve) => setImmediate(() => resolve([...state.dead])));
+  await queue.publish([{ message: { exchange: "", routingKey: "q", properties: {}, body: Buffer.from("1"), isDeadLetter: true }, delayMs: 0 }]);
+  assert.deepEqual(await nextTurn, []);
+  await settle();
+  assert.deepEqual(state.dead, ["1 maxlen"]);
+});

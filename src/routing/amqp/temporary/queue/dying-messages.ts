@@ -47,6 +47,8 @@ export class DyingMessages {
         letters.push({ message: unpackMessage(next.entry.message), reason: next.reason, reached: new Set() });
         bytes += next.entry.memoryBytes;
       }
+      // Queues that pass letters to each other would otherwise never yield to the event loop.
+      if (letters.some(({ message }) => message.isDeadLetter)) await new Promise<void>((resolve) => this.#parts.clock.soon(resolve));
       await this.#send(letters);
       this.#parts.share.free(bytes);
     }

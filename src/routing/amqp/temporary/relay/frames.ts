@@ -19,6 +19,8 @@ type Layout = readonly [envelope: Envelope, headersBytes: number, bodyBytes: num
 
 const PREFIX_BYTES = 8;
 
+const bytesOf = (layouts: readonly Layout[]): number => layouts.reduce((sum, [, headersBytes, bodyBytes]) => sum + Math.max(0, headersBytes) + bodyBytes, 0);
+
 /** A queue of bytes, which are not copied before they are taken. */
 export class ByteQueue {
   readonly #parts = new Fifo<Buffer>();
@@ -52,10 +54,7 @@ export function writeFrame(target: ByteQueue, { id, content, messages }: Frame):
   const json = JSON.stringify([id, content, layouts]);
   const head = Buffer.allocUnsafe(PREFIX_BYTES + Buffer.byteLength(json));
   head.writeUInt32BE(head.write(json, PREFIX_BYTES), 0);
-  head.writeUInt32BE(
-    layouts.reduce((sum, [, headersBytes, bodyBytes]) => sum + Math.max(0, headersBytes) + bodyBytes, 0),
-    4,
-  );
+  head.writeUInt32BE(bytesOf(layouts), 4);
   target.push(head);
   for (const { headers, body } of messages) {
     if (headers !== undefined) target.push(headers);
@@ -72,7 +71,7 @@ export class FrameReader {
     this.#bytes.push(chunk);
   }
 
-  /** Returns undefined until a whole frame has arrived. Throws for bytes that are no frame. */
+  /** Returns undefined until a whole frame has arrived. @throws QuireError INVALID_FIELD */
   next(): Frame | undefined {
     const bytes = this.#bytes;
     if (this.#begun === undefined) {
@@ -85,7 +84,7 @@ export class FrameReader {
     if (size > temporaryLimits.linkBytes) throw new QuireError("INVALID_FIELD", `a frame has ${size} bytes; the limit is ${temporaryLimits.linkBytes}`);
     if (bytes.length < size) return undefined;
     this.#begun = undefined;
-    const [id, content, layouts] = JSON.parse(bytes.take(jsonBytes).toString()) as [number, unknown, Layout[]];
+    const [id, content, layouts] = readHead(bytes.take(jsonBytes), messageBytes);
     const messages = layouts.map(([envelope, headersBytes, bodyBytes]) => ({
       envelope,
       headers: headersBytes < 0 ? undefined : bytes.take(headersBytes),
@@ -93,4 +92,19 @@ export class FrameReader {
     }));
     return { id, content, messages };
   }
+}
+
+const isLayout = (layout: unknown): boolean => Array.isArray(layout) && Number.isInteger(layout[1]) && Number.isInteger(layout[2]) && layout[2] >= 0;
+
+/** Checks the lengths, because a wrong one would give a message the bytes of another. */
+function readHead(json: Buffer, messageBytes: number): readonly [id: number, content: unknown, layouts: readonly Layout[]] {
+  let head: unknown;
+  try {
+    head = JSON.parse(json.toString());
+  } catch (cause) {
+    throw new QuireError("INVALID_FIELD", "a frame does not begin with JSON", { cause });
+  }
+  const [id, content, layouts] = Array.isArray(head) ? head : [];
+  if (Number.isInteger(id) && Array.isArray(layouts) && layouts.every(isLayout) && bytesOf(layouts) === messageBytes) return [id, content, layouts];
+  throw new QuireError("INVALID_FIELD", `a frame lacks its id, or the lengths of its messages do not add up to ${messageBytes} bytes`);
 }

@@ -44,6 +44,11 @@ export class Link<Out extends Protocol, In extends Protocol> {
     return this.#outbox.length >= temporaryLimits.backlogBytes;
   }
 
+  /** Whether further messages must be refused. One message for many queues could otherwise end the link, which all clients share. */
+  get isFull(): boolean {
+    return this.#outbox.length >= temporaryLimits.refusalBytes;
+  }
+
   tell(note: Note<Out>, messages = NO_MESSAGES): void {
     this.#send({ id: 0, content: note, messages });
   }

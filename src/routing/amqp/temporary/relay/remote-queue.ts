@@ -1,3 +1,4 @@
+import { temporaryLimits } from "../../../../base/amqp/amqp-limits.js";
 import { amqpQueueNotFound, describeObject } from "../../../../base/amqp/amqp-refusals.js";
 import { pack } from "../../../../base/amqp/packed.js";
 import type { AmqpQueueSpec, QueueRules } from "../../../../base/amqp/topology.js";
@@ -64,6 +65,7 @@ export class RemoteQueue implements AmqpQueue {
     const refuseAll = (error: QuireError): Refusals => new Map(messages.map((_message, position) => [position, error]));
     const link = this.owner.connect();
     if (link === undefined) return refuseAll(notConnected(this.owner.nodeId));
+    if (link.isFull) return refuseAll(linkFull(this.owner.nodeId));
     try {
       const packed = messages.map(({ message }) => packMessage(message));
       const refusals = await link.ask({ kind: "publish", queue: this.address, delays: messages.map(({ delayMs }) => delayMs) }, packed);
@@ -146,3 +148,8 @@ export class RemoteQueue implements AmqpQueue {
     for (const source of this.sources) source.queueDeleted();
   }
 }
+
+const linkFull = (owner: NodeId): QuireError =>
+  new QuireError("THROTTLED", `${temporaryLimits.refusalBytes} bytes wait for the temporary queues of broker ${owner}, which is the limit; try again`, {
+    retryAfterMs: temporaryLimits.redialMs,
+  });
