@@ -7,14 +7,17 @@ import type { ListenerPort, SocketProtocol } from "./listener.js";
 
 export type ReportClose = (host: string, error: unknown) => void;
 
+/** Returns "a Kafka" or "an AMQP". */
+export const withArticle = (title: string): string => `${/^[aeiou]/i.test(title) ? "an" : "a"} ${title}`;
+
 /** Returns the function that logs and counts why the connections of one protocol are closed. A broken invariant stops the process. */
 export function closeReports(
   { name, title }: ListenerPort,
   protocol: Pick<SocketProtocol, "closed">,
   { clock, logger, metrics }: { readonly clock: Clock; readonly logger: Logger; readonly metrics: Metrics },
 ): ReportClose {
-  const logClose = limitFailureLog(clock, (fields) => logger.warn(fields, `closed the connection of a ${title} client`));
-  const logFault = limitFailureLog(clock, (fields) => logger.error(fields, `unexpected failure of a ${title} request`));
+  const logClose = limitFailureLog(clock, (fields) => logger.warn(fields, `closed the connection of ${withArticle(title)} client`));
+  const logFault = limitFailureLog(clock, (fields) => logger.error(fields, `unexpected failure of ${withArticle(title)} request`));
   return (host, error) => {
     const broken = error instanceof QuireError ? error.cause : error;
     if (broken instanceof InvariantError) {

@@ -5,7 +5,7 @@ import type { Clock, Logger, Metrics } from "../base/ports.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { PortTls } from "../tls/tls-gate.js";
 import type { ClientSession } from "./client-session.js";
-import { closeReports, type ReportClose } from "./close-reports.js";
+import { closeReports, type ReportClose, withArticle } from "./close-reports.js";
 import { ConnectionRefusal } from "./connection-refusal.js";
 import type { ListenerPort, OpenSession, ProtocolConnection, SocketListener, SocketProtocol, Sockets } from "./listener.js";
 import { type ListenerLimits, listenerLimits } from "./listener-limits.js";
@@ -80,7 +80,7 @@ class PortListener implements SocketListener {
       address: listen,
       tls,
       accept: (socket, peer) => this.#accept(socket, peer),
-      failed: (error) => logger.warn({ error }, `could not accept the connection of a ${title} client`),
+      failed: (error) => logger.warn({ error }, `could not accept the connection of ${withArticle(title)} client`),
     }).catch((cause: Error) => {
       throw new QuireError("INVALID_SETTING", `cannot listen at ${listen}: ${cause.message} (${setting})`, { details: { setting }, cause });
     });
