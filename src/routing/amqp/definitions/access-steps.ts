@@ -1,5 +1,5 @@
 /** Imports users, their tags and their permissions. No step allows more than RabbitMQ did, or changes the password of an existing user. */
-import { type AccessRule, AMQP_RESOURCES, type Operation } from "../../../base/access/access.js";
+import { type AccessRule, type Operation } from "../../../base/access/access.js";
 import { isStoredName } from "../../../base/access/access-names.js";
 import { isRuleName } from "../../../base/access/rule-names.js";
 import { groupBy } from "../../../base/algorithms/group-by.js";
@@ -20,12 +20,27 @@ type Grant = Omit<AccessRule, "principal" | "deny"> & { readonly deny?: true };
 
 const OPERATIONS_OF = { configure: ["create", "delete"], write: ["write"], read: ["read"] } as const satisfies Record<string, readonly Operation[]>;
 
+const describing = (name: string): Grant[] => [
+  { operation: "describe", resource: "exchange", name },
+  { operation: "describe", resource: "queue", name },
+];
+
 /** As in RabbitMQ, an administrator sees every object and can change permissions, but needs a permission to use an object. */
 const ADMINISTRATOR: readonly Grant[] = [
   { operation: "all", resource: "cluster", name: "" },
   { operation: "all", resource: "vhost", name: "*" },
-  ...AMQP_RESOURCES.filter((resource) => resource !== "vhost").map((resource): Grant => ({ operation: "describe", resource, name: "*" })),
+  ...describing("*"),
 ];
+
+/**
+ * The tags that show all exchanges and queues of a user's virtual hosts, each with the part that does not carry over.
+ * A user for monitoring often has empty permissions. Without these rules its lists are empty, and an autoscaler stops all workers.
+ */
+const VIEWER_TAGS: ReadonlyMap<string, string> = new Map([
+  ["management", ""],
+  ["monitoring", "connections and consumers need describe on the cluster, which also shows users and rules: use quire rule allow"],
+  ["policymaker", "changing policies needs alter on the virtual host: use quire rule allow"],
+]);
 
 export const userSteps = (importing: Importing): Step[] =>
   importing.file.users.map((user) => ({ kind: "user", vhost: "", name: user.name, decide: () => decideUser(importing, user) }));
@@ -52,15 +67,24 @@ function decideUser(importing: Importing, user: FileEntry<"users">): Decision {
   };
 }
 
-export const tagSteps = (importing: Importing): Step[] =>
-  importing.file.users.flatMap(({ name: user, tags }) =>
+export const tagSteps = (importing: Importing): Step[] => {
+  const permissions = groupBy(importing.file.permissions, ({ user }) => user);
+  return importing.file.users.flatMap(({ name: user, tags }) =>
     tags.map((tag) => ({
       ...{ kind: "tag", vhost: "", name: `${tag} of ${user}` },
-      decide: () =>
-        withoutUser(importing, user) ??
-        (tag === "administrator" ? grant(importing, user, ADMINISTRATOR, "") : skipped("Quire has no such tag; rules decide what the HTTP API allows")),
+      decide: () => withoutUser(importing, user) ?? decideTag(importing, { user, tag }, permissions.get(user) ?? []),
     })),
   );
+};
+
+function decideTag(importing: Importing, { user, tag }: { user: string; tag: string }, permissions: readonly FileEntry<"permissions">[]): Decision {
+  if (tag === "administrator") return grant(importing, user, ADMINISTRATOR, "");
+  const lost = VIEWER_TAGS.get(tag);
+  if (lost === undefined) return skipped("Quire has no such tag; rules decide what the HTTP API allows");
+  if (permissions.length === 0) return skipped("the tag shows the virtual hosts in which the user has permissions, and the definitions have none");
+  const names = permissions.map(({ vhost }) => ruleNameFor(vhost, "*"));
+  return grant(importing, user, names.flatMap(describing), lost);
+}
 
 export const permissionSteps = (importing: Importing): Step[] => {
   const restricted = groupBy(importing.file.topic_permissions, ({ vhost, user }) => JSON.stringify([vhost, user]));

@@ -117,6 +117,20 @@ test("permissions become rules that allow no more, and lists show only what they
   await assert.rejects(amqp.importDefinitions(SHOP, { dryRun: true }), { reason: "PERMISSION_DENIED" });
 });
 
+test("a user for monitoring sees the queues of its virtual hosts, and can change none", async () => {
+  await importing(SHOP);
+  await importing({
+    vhosts: [{ name: "other" }],
+    users: [userEntry("scaler", "secret", "sha256", ["monitoring"])],
+    permissions: [{ vhost: "shop", user: "scaler", configure: "^$", write: "^$", read: "^$" }],
+  });
+  const amqp = (await logIn("scaler", "secret")).amqp();
+  const names = async (of: typeof amqp): Promise<string[]> => (await of.list("queue", { vhost: "shop" })).map(({ name }) => name);
+  assert.deepEqual(await names(amqp), await names(quire.amqp()));
+  await assert.rejects(amqp.list("queue", { vhost: "other" }), { reason: "VHOST_NOT_FOUND" });
+  await assert.rejects(amqp.delete("queue", { vhost: "shop", name: "orders" }), { reason: "PERMISSION_DENIED" });
+});
+
 test("a queue is listed with its numbers, and its topic and group name it", async () => {
   const amqp = quire.amqp();
   for (const name of ["a-empty", "a-full"]) await amqp.declare("queue", { name });
