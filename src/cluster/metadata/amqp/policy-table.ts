@@ -11,7 +11,9 @@ const re2 = (): typeof Re2 => createRequire(import.meta.url)("re2js");
 /** @throws QuireError PRECONDITION_FAILED */
 export function checkPolicyPattern(policy: PolicySpec): void {
   const problem = patternProblem(policy.pattern);
-  if (problem !== undefined) throw preconditionFailed(`the pattern of ${describeObject("policy", policy)} ${problem}`, policy);
+  if (problem === undefined) return;
+  const remedy = policy.pattern.includes("(?!") ? "; to exclude names, match them with a policy of higher priority" : "";
+  throw preconditionFailed(`the pattern of ${describeObject("policy", policy)} ${problem}${remedy}`, policy);
 }
 
 /** Returns why a regular expression for names is refused, or undefined. */
