@@ -16,6 +16,8 @@ const MESSAGES_PER_STEP = 20;
 
 export type Driver = (stage: Stage, command: string, args: readonly string[]) => Program;
 
+const numberOf = ([number]: readonly number[]): number => number ?? assert.fail("the line of a message has its number");
+
 export async function survive(stage: Stage, driver: Driver): Promise<void> {
   const consumer = driver(stage, "consume", [stage.urlsFrom(3), QUEUE]);
   const producer = driver(stage, "produce", [stage.urlsFrom(2), QUEUE]);
@@ -28,7 +30,7 @@ export async function survive(stage: Stage, driver: Driver): Promise<void> {
 
 /** `check` is called when the messages flow again without the killed broker. */
 export async function killWhileFlowing(stage: Stage, producer: Program, consumer: Program, check?: (killed: number) => void): Promise<void> {
-  const numbers = (program: Program, word: string): number[] => program.events(word).map(([number]) => number);
+  const numbers = (program: Program, word: string): number[] => program.events(word).map(numberOf);
   const untilRead = (confirmed: readonly number[]): Promise<void> =>
     stage.until(`${confirmed.length} confirmed messages are read`, () => {
       const read = new Set(numbers(consumer, "read"));
@@ -43,7 +45,8 @@ export async function killWhileFlowing(stage: Stage, producer: Program, consumer
   await producer.kill();
   await untilRead(numbers(producer, "acked"));
   const repeated = new Set(numbers(producer, "again"));
-  const unmarked = consumer.events("read").flatMap(([number, isRedelivered]) => (isRedelivered === 1 || repeated.has(number) ? [] : [number]));
+  const firstDeliveries = consumer.events("read").filter(([, isRedelivered]) => isRedelivered !== 1);
+  const unmarked = firstDeliveries.map(numberOf).filter((number) => !repeated.has(number));
   const doubled = unmarked.sort((a, b) => a - b).filter((number, at) => number === unmarked[at - 1]);
   assert.deepEqual(doubled, [], "no message arrives twice without redelivered");
 }

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
 import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
+import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
 import { type Stage, stageTest } from "./stage.js";
 
 const TESTS_MS_MAX = 480_000;

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "../../src/client/index.js";
-import { CLIENTS } from "./installations.js";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
 import { startJava } from "../support/outside-clients/start-java.js";
+import { CLIENTS } from "./installations.js";
 import { type RunTool, startTools, TOOLS } from "./java.js";
 import { createUser, javaLogin, MECHANISMS, PASSWORD } from "./logins.js";
 import { checkCopy, type Driver, nameOf, runPipeline } from "./pipeline.js";
 import { outputProgress } from "./progress.js";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
 import { type Stage, stageTest } from "./stage.js";
 
 const IS_3_9 = CLIENT_FOLDER === CLIENTS["java-3.9"].folder;

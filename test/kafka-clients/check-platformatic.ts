@@ -1,6 +1,6 @@
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
 import { sourceOf } from "./installations.js";
 import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
 import { stageTest } from "./stage.js";
 
 const driver: Driver = (stage, command, task) =>

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
 import { sourceOf } from "./installations.js";
 import { createUser, librdkafkaLogin, MECHANISMS } from "./logins.js";
 import { COMPRESSIONS, type Driver, driverArguments, KEY, nameOf, runPipeline, untilShared } from "./pipeline.js";
-import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
 import { stageTest } from "./stage.js";
 
 const driver: Driver = (stage, command, task) =>

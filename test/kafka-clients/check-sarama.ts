@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
 import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
+import { COMPRESSIONS, type Driver, driverArguments, nameOf, runPipeline } from "./pipeline.js";
 import { stageTest } from "./stage.js";
 
 const driver: Driver = (stage, command, task) => stage.start(nameOf(command, task), [join(CLIENT_FOLDER, "driver"), ...driverArguments(command, task)]);

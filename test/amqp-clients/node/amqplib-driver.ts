@@ -27,7 +27,7 @@ async function consume(channel: ConfirmChannel): Promise<void> {
 
 for (let attempt = 0; ; attempt++) {
   try {
-    const connection = await connect(urls[attempt % urls.length]);
+    const connection = await connect(urls[attempt % urls.length] as string);
     connection.on("error", (error) => console.error(error.message));
     console.log("connected");
     const channel = await connection.createConfirmChannel();

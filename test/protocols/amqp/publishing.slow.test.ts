@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
+import type { Channel, ConsumeMessage, GetMessage, Options } from "amqplib";
 import { connect as connectQuire, text } from "../../../src/client/index.js";
 import { sharedCluster, uniqueName } from "../../support/amqp/amqp-cluster.js";
 
@@ -15,11 +16,14 @@ async function plainChannel(nodeId: number) {
 
 /** amqplib has no methods for transactions. */
 const TX = { select: 0x5a000a, commit: 0x5a0014, rollback: 0x5a001e };
-const tx = (channel, name: keyof typeof TX): Promise<unknown> => channel.rpc(TX[name], {}, TX[name] + 1);
+type RpcChannel = Channel & { rpc(method: number, fields: object, reply: number): Promise<unknown> };
+const tx = (channel: Channel, name: keyof typeof TX): Promise<unknown> => (channel as RpcChannel).rpc(TX[name], {}, TX[name] + 1);
 
-const declare = async (channel, options = {}): Promise<string> => (await channel.assertQueue(uniqueName("queue"), options)).queue;
+const declare = async (channel: Channel, options: Options.AssertQueue = {}): Promise<string> => (await channel.assertQueue(uniqueName("queue"), options)).queue;
 
-async function takeAll(channel, queue: string): Promise<string[]> {
+const take = async (channel: Channel, queue: string): Promise<GetMessage> => (await channel.get(queue)) || assert.fail(`${queue} is empty`);
+
+async function takeAll(channel: Channel, queue: string): Promise<string[]> {
   const bodies = [];
   for (let got = await channel.get(queue, { noAck: true }); got !== false; got = await channel.get(queue, { noAck: true })) bodies.push(`${got.content}`);
   return bodies;
@@ -27,19 +31,19 @@ async function takeAll(channel, queue: string): Promise<string[]> {
 
 test("a confirmed message is in every bound queue, whichever broker is asked, and no consumer sees BCC", async () => {
   const [publisher, reader] = [await cluster().channel(1), await cluster().channel(2)];
-  const queues = [await declare(reader), await declare(reader), await declare(reader, { exclusive: true })];
+  const queues = [await declare(reader), await declare(reader), await declare(reader, { exclusive: true })] as const;
   publisher.publish("", queues[0], body("one"), { CC: [queues[1]], BCC: [queues[2], queues[0]] });
   await publisher.waitForConfirms();
   for (const queue of queues) {
-    const { properties, fields } = await reader.get(queue);
+    const { properties, fields } = await take(reader, queue);
     assert.deepEqual([properties.headers, fields.messageCount], [{ CC: [queues[1]] }, 0]);
   }
 });
 
 test("an unroutable mandatory message is returned before its confirm, and another one is only confirmed", async () => {
   const channel = await cluster().channel();
-  const events = [];
-  channel.on("return", ({ fields, content }) => events.push(`${fields.replyCode} ${content}`));
+  const events: string[] = [];
+  channel.on("return", ({ fields, content }) => events.push(`${"replyCode" in fields && fields.replyCode} ${content}`));
   for (const mandatory of [false, true]) channel.publish("amq.direct", "nowhere", body(`${mandatory}`), { mandatory }, () => events.push(`ack ${mandatory}`));
   await channel.waitForConfirms();
   assert.ok(events.indexOf("312 true") < events.indexOf("ack true"));
@@ -56,7 +60,7 @@ test("one full queue makes a nack, and the other queue keeps its copy", async ()
 
 test("invalid publishes close the channel with RabbitMQ's codes", async () => {
   const { exchange: internal } = await (await cluster().channel()).assertExchange(uniqueName("exchange"), "fanout", { internal: true });
-  const cases = [
+  const cases: [exchange: string, options: Options.Publish, code: number][] = [
     ["missing", {}, 404],
     [internal, {}, 403],
     ["", { expiration: "soon" }, 406],
@@ -93,7 +97,7 @@ test("a delayed message waits, and a later one passes it", async () => {
     await channel.bindQueue(queue, exchange, "");
     for (const delay of [3_600_000, 1]) channel.publish(exchange, "", body(`${delay}`), { headers: { "x-delay": delay } });
     await channel.waitForConfirms();
-    assert.equal(`${(await new Promise((resolve) => channel.consume(queue, resolve))).content}`, "1");
+    assert.equal(`${(await new Promise<ConsumeMessage | null>((resolve) => channel.consume(queue, resolve)))?.content}`, "1");
   }
 });
 
@@ -103,7 +107,7 @@ test("a commit publishes to all queues and acknowledges, and a rollback does nei
   reader.sendToQueue(input, body("order"));
   await reader.waitForConfirms();
   await tx(channel, "select");
-  const order = await channel.get(input);
+  const order = await take(channel, input);
   const work = (content: string) => {
     for (const queue of [...outputs, ...outputs]) channel.sendToQueue(queue, body(content));
     channel.ack(order);
@@ -140,12 +144,15 @@ test("Quire's client reads the messages of a queue, and writes into it", async (
   channel.sendToQueue(queue, body("from amqp"), { contentType: "text/plain", headers: { tries: 2 } });
   await channel.waitForConfirms();
   await topic.send("from quire", { key: "k" });
-  const read = [];
+  const read: Record<string, unknown>[] = [];
   for await (const { value, headers } of topic.read({ from: "earliest", to: "latest" })) {
     read.push({ value, ...Object.fromEntries(headers.map((header) => [header.key, `${header.value}`])) });
   }
-  assert.deepEqual([read[0].value, read[0]["amqp-content-type"], read[0].tries], ["from amqp", "text/plain", "2"]);
+  assert.deepEqual(
+    ["value", "amqp-content-type", "tries"].map((name) => read[0]?.[name]),
+    ["from amqp", "text/plain", "2"],
+  );
   await channel.get(queue);
-  const { content, fields, properties } = await channel.get(queue);
+  const { content, fields, properties } = await take(channel, queue);
   assert.deepEqual([`${content}`, fields.routingKey, properties.headers], ["from quire", queue, { "quire-key": "k" }]);
 });

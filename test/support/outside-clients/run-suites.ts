@@ -1,4 +1,5 @@
 /** The commands that run real clients of a protocol. test/kafka-clients/README.md describes their options. */
+import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -49,7 +50,7 @@ export async function runSuites(protocol: string, besideUrl: string, suites: Sui
 
   const rows: (Outcome & { readonly title: string })[] = [];
   for (const suite of args.only ?? Object.keys(suites)) {
-    const [client, file] = suites[suite];
+    const [client, file] = suites[suite] ?? assert.fail(`there is no suite ${suite}`);
     const run = { program: fileURLToPath(new URL(`check-${file}.js`, besideUrl)), report: join(reportFolder, "report.tap"), signal: stop.signal };
     const obstacle = await prepare(client, args);
     const version = obstacle === undefined ? await client.version() : "";

@@ -6,6 +6,11 @@ import { copyFor, type RoutedMessage } from "../../../routing/amqp/publish.js";
 import type { SessionCall } from "../../../security/session-call.js";
 import type { ChannelPort } from "./channel-port.js";
 
+interface OutboxPort extends Pick<ChannelPort, "hold" | "isOpen"> {
+  readonly connection: Pick<ChannelPort["connection"], "unconfirmed">;
+  readonly routing: Pick<ChannelPort["routing"], "clock">;
+}
+
 export interface OutboxEvents {
   /** All queues of a message have answered. `refusal` is the first of their refusals. */
   finished(tag: number, refusal: Refusal | undefined): void;
@@ -32,7 +37,7 @@ interface Copy extends Published {
 
 /** Takes the messages of a channel to their queues, in one batch for each queue and turn. It keeps those that meet a full disk, and blocks the publisher. */
 export class Outbox {
-  readonly #port: Pick<ChannelPort, "hold" | "isOpen" | "connection"> & { readonly routing: Pick<ChannelPort["routing"], "clock"> };
+  readonly #port: OutboxPort;
   readonly #events: OutboxEvents;
   readonly #batches = new Map<AmqpQueue, Copy[]>();
   readonly #sending = new Set<Promise<void>>();
@@ -41,7 +46,7 @@ export class Outbox {
   #retrying: Promise<void> | undefined;
   #sequence = 0;
 
-  constructor(port: ChannelPort, events: OutboxEvents) {
+  constructor(port: OutboxPort, events: OutboxEvents) {
     this.#port = port;
     this.#events = events;
   }

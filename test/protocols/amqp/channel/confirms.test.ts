@@ -2,10 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { Confirms } from "../../../../src/protocols/amqp/channel/confirms.js";
+import type { Method } from "../../../../src/protocols/amqp/codec/methods.js";
+
+type Confirm = Method<"basic.ack" | "basic.nack">;
 
 function confirmsOf(count: number) {
-  const sent = [];
-  const confirms = new Confirms({ send: (method) => sent.push(method) });
+  const sent: Confirm[] = [];
+  const confirms = new Confirms({ send: (method) => sent.push(method as Confirm) });
   for (let at = 0; at < count; at++) confirms.next();
   return { confirms, sent };
 }
@@ -22,17 +25,17 @@ test("messages that are confirmed together share one ack, and a later one does n
 
 test("in any order of outcomes, a client that reads a shared ack as all tags since its first open one learns each outcome once", () => {
   const outcome = fc.record({ isAck: fc.boolean(), flushes: fc.boolean(), place: fc.nat(20) });
-  const check = (outcomes) => {
+  const check = (outcomes: readonly { isAck: boolean; flushes: boolean; place: number }[]) => {
     const { confirms, sent } = confirmsOf(outcomes.length);
     for (const { tag, isAck, flushes } of outcomes.map((each, at) => ({ ...each, tag: at + 1 })).sort((a, b) => a.place - b.place)) {
       confirms[isAck ? "ack" : "nack"](tag);
       if (flushes) confirms.flush();
     }
     confirms.flush();
-    const learned = outcomes.map(() => []);
+    const learned = outcomes.map((): boolean[] => []);
     for (const { kind, deliveryTag, multiple } of sent) {
       const first = multiple ? learned.findIndex((answers) => answers.length === 0) : deliveryTag - 1;
-      for (let at = first; at < deliveryTag; at++) learned[at].push(kind === "basic.ack");
+      for (let at = first; at < deliveryTag; at++) (learned[at] ?? assert.fail(`tag ${at + 1} was never published`)).push(kind === "basic.ack");
     }
     assert.deepEqual(
       learned,
