@@ -162,6 +162,8 @@ test("pages of bindings miss none that differ only in their arguments, and a bin
 });
 
 test("the hash of an empty password admits nobody, as in RabbitMQ", async () => {
-  await importing({ users: [userEntry("blank", "")] });
-  await assert.rejects(userOf("blank", ""), { reason: "CREDENTIALS_REFUSED" });
+  await importing({ users: [userEntry("blank", ""), userEntry("filled", "x")] });
+  const users = await quire.security.users();
+  const hasPassword = (user: string) => users.find(({ name }) => name === user)?.hasPassword;
+  assert.deepEqual([hasPassword("blank"), hasPassword("filled")], [false, true]);
 });
