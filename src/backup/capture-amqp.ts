@@ -1,4 +1,4 @@
-/** Reads the objects of AMQP for a backup. A queue and its bindings are kept with its topic, so that choosing topics also chooses queues. */
+/** Reads the AMQP objects for a backup. A queue and its bindings are kept with its topic, so that choosing topics also chooses queues. */
 import { groupBy } from "../base/algorithms/group-by.js";
 import { keyOfName } from "../base/amqp/descriptions.js";
 import { pack } from "../base/amqp/packed.js";
@@ -8,7 +8,7 @@ import type { CapturedTopic } from "./capture.js";
 import type { AmqpBackup, AmqpQueueBackup } from "./manifest.js";
 
 export interface CapturedAmqp {
-  /** Undefined if the cluster has only what every cluster has. */
+  /** Undefined if the cluster has only the built-in objects. */
   readonly objects: AmqpBackup | undefined;
   /** By the name of their topic. */
   readonly queues: ReadonlyMap<string, readonly AmqpQueueBackup[]>;

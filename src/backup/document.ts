@@ -5,7 +5,7 @@ import { QuireError } from "../base/errors.js";
 const FORMAT = 1;
 /** The format of a file that lists chunks with hidden batches. A release that knows only format 1 would restore their records for readers. */
 const HIDDEN_FORMAT = 2;
-/** The format of a manifest with objects of AMQP. An earlier release would restore the queues as ordinary topics, without their bindings. */
+/** The format of a manifest with AMQP objects. An earlier release would restore the queues as ordinary topics, without their bindings. */
 const AMQP_FORMAT = 3;
 
 export const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");

@@ -74,16 +74,16 @@ export interface AmqpQueueBackup extends Packed<Omit<AmqpQueueSpec, "exclusive" 
   /** The name of its queue group. A stream has none. */
   readonly group?: string | undefined;
   readonly ownsTopic: boolean;
-  /** Those that lead to the queue. */
+  /** The bindings that lead to the queue. */
   readonly bindings: readonly Packed<BindingSpec>[];
 }
 
-/** The objects of AMQP that belong to no topic. */
+/** The AMQP objects that belong to no topic. */
 export interface AmqpBackup {
   readonly vhosts: readonly string[];
   readonly policies: readonly PolicySpec[];
   readonly exchanges: readonly Packed<ExchangeSpec>[];
-  /** Those that lead to an exchange. */
+  /** The bindings that lead to an exchange. */
   readonly bindings: readonly Packed<BindingSpec>[];
 }
 

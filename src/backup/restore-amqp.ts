@@ -1,4 +1,4 @@
-/** Plans and restores the objects of AMQP. Objects that the cluster has already stay unchanged. */
+/** Plans and restores the AMQP objects. Objects that the cluster has already stay unchanged. */
 import { type AmqpObject, isBuiltIn, keyOfName } from "../base/amqp/descriptions.js";
 import { unpack } from "../base/amqp/packed.js";
 import { queueRulesOf } from "../base/amqp/queue-rules.js";
@@ -59,7 +59,7 @@ export async function planAmqp(quire: Quire, saved: AmqpBackup, queues: readonly
   };
 }
 
-/** The topics must be complete, and their queue groups paused. A paused queue expires nothing, so no dead letter meets a missing binding. */
+/** The topics must be complete, and their queue groups paused. A paused queue expires nothing, so no dead letter is routed before its binding exists. */
 export async function restoreAmqp(quire: Quire, plan: AmqpPlan, signal: AbortSignal): Promise<void> {
   const amqp = quire.amqp();
   const stages: (AmqpObject & { readonly attach?: AmqpQueueStorage })[][] = [

@@ -24,7 +24,7 @@ export interface RestoreChoices {
   /** New names, by the names in the backup. */
   readonly renames: ReadonlyMap<string, string>;
   readonly replicasMax: number | undefined;
-  /** Whether to restore consumer groups, including Kafka's, queue groups, schedules and the objects of AMQP. */
+  /** Whether to restore consumer groups, including Kafka's, queue groups, schedules and the AMQP objects. */
   readonly groups: boolean;
   /** Whether to restore users, rules and quotas, which a restore of chosen topics never does. */
   readonly access: boolean;
@@ -108,7 +108,7 @@ async function amqpToRestore(quire: Quire, { amqp }: RestorePoint, topics: reado
   // Between two backups, a queue may have been deleted, and declared again with another topic.
   const queues = [...new Map(all.map((queue) => [keyOfName(queue), queue])).values()];
   if (!isWhole && queues.length === 0) return undefined;
-  await checkLevel(quire, AMQP_LEVEL, "the backup has objects of AMQP, which need");
+  await checkLevel(quire, AMQP_LEVEL, "the backup has AMQP objects, which need");
   return await planAmqp(quire, amqp, queues, isWhole && !topics.some(isDone));
 }
 

@@ -10,7 +10,7 @@ export interface BytePipe {
 
 export interface BytePipeEvents {
   receive(bytes: Buffer): void;
-  /** Called once, unless this side closes the pipe first. The other broker may have received any beginning of the sent bytes. */
+  /** Called once, unless this side closes the pipe first. The other broker may have received any prefix of the sent bytes. */
   ended(error: QuireError): void;
 }
 

@@ -207,7 +207,7 @@ export const writeLimits = {
   sharedBatchBytes: MIB,
   /** Size of a partition's queue above which its writers wait. */
   queueBytes: 4 * MIB,
-  /** Size of the large writes in all queues above which a session that ends takes its unsent records with it. */
+  /** Size of the large writes in all queues above which the unsent records of an ended session are discarded. */
   largeBytes: 64 * MIB,
   /** Size of the large writes in all queues above which further ones are refused. Protocols stop reading long before. */
   largeBytesMax: 256 * MIB,

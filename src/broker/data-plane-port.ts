@@ -181,7 +181,7 @@ export interface DataPlane extends GroupOffsets, Copies {
    * cancels the call.
    */
   onDrain(run: () => void): () => void;
-  /** The same three members for large batches, which they do not cover. The sizes are those at the time of the access. See `fullAdmissionFor`. */
+  /** The counterparts of these three members for large batches, which have a separate budget. The sizes are those at the time of the access. See `fullAdmissionFor`. */
   readonly largeAdmission: ProduceAdmission;
   fetch(request: FetchRequest, signal: AbortSignal): Promise<FetchResult>;
   /** Returns an object for the successive fetches of one consumer. */

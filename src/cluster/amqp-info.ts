@@ -3,7 +3,7 @@ import type { Packed } from "../base/amqp/packed.js";
 import type { PolicyTarget } from "../base/amqp/policy-definition.js";
 import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeInfo, ExchangeSpec, PolicySpec, StoredQueueInfo } from "../base/amqp/topology.js";
 
-/** The same object stands for a binding until it is deleted, or a snapshot is restored. */
+/** The same object represents a binding until it is deleted, or a snapshot is restored. */
 export interface StoredBinding extends BindingSpec {
   /** The id of the source. */
   readonly exchangeId: number;

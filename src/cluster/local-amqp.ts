@@ -11,7 +11,7 @@ interface AmqpSource {
   watch(changed: (change: MetadataChange) => void): unknown;
 }
 
-/** This broker's view of the stored objects of AMQP. Unlike the section of the metadata, it stays the same object when a snapshot is restored. */
+/** This broker's view of the stored AMQP objects. Unlike the section of the metadata, it stays the same object when a snapshot is restored. */
 export class LocalAmqp implements AmqpView {
   readonly #source: AmqpSource;
   readonly #watchers = new Set<(changes: readonly AmqpChange[]) => void>();

@@ -43,7 +43,7 @@ export type ProtocolName = (typeof rows)[number]["name"];
 
 export const listeners: readonly ListenerRow<ProtocolName>[] = rows;
 
-/** The port for RabbitMQ's management API. It is no row, because its address is not advertised, and its setting belongs to AMQP. */
+/** The port for RabbitMQ's management API. It is not a row of the table, because its address is not advertised, and its setting belongs to AMQP. */
 export const AMQP_MANAGEMENT = {
   name: "amqp-management",
   title: "management API",

@@ -92,13 +92,13 @@ export const settings = {
       default: "Quire",
       lengthMin: 1,
       lengthMax: 255,
-      doc: "Product that this broker names to AMQP clients. Some use extensions only with RabbitMQ.",
+      doc: "Product name that this broker reports to AMQP clients. Some clients use extensions only with RabbitMQ.",
     }),
     "amqp.version": text({
       default: "4.2.0",
       lengthMin: 1,
       lengthMax: 255,
-      doc: "Version that this broker names to AMQP clients, which take it for that of RabbitMQ.",
+      doc: "Version that this broker reports to AMQP clients, which read it as a RabbitMQ version.",
     }),
   }),
 

@@ -61,7 +61,7 @@ const delaysRepetition = (transfer: Transfer | undefined, term: Term): boolean =
   transfer?.term === term && transfer.bytes >= TRACKED_BYTES_MIN && transfer.isInTransit?.() === true;
 
 /**
- * A large entry that a follower has not acknowledged yet. It may take much longer than the core waits for a reply, so the core's next request is held back
+ * A large entry that a follower has not acknowledged yet. The transfer may outlast the core's timeout, so the core's next request is held back
  * until the transfer has ended. Later entries would overtake it, and a repetition would double its cost.
  */
 interface LargeTransfer extends Transfer {

@@ -84,7 +84,7 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
     const report: QueueGroupReport = {
       ...{ id: queue.info.id, partitions: jobs?.partitions.length ?? 0 },
       ...{ waiting, delayed, running, retrying, dead, oldestWaitingMs, heldKeys, fullPartitions },
-      // An AMQP channel that only gets single messages, or has cancelled its consumer, is no consumer.
+      // An AMQP channel that only gets single messages, or has cancelled its consumer, does not count as a consumer.
       workers: queue.info.amqp === undefined ? workers : led.reduce((most, { consumers }) => Math.max(most, consumers?.count ?? 0), 0),
       ...counters.recent(nowMs),
       ...(Number.isFinite(unusedSinceMs) && { unusedSinceMs }),

@@ -8,7 +8,7 @@ export type Operation = (typeof OPERATIONS)[number];
 export const CORE_RESOURCES = ["topic", "group", "producer", "cluster"] as const;
 export type CoreResource = (typeof CORE_RESOURCES)[number];
 
-/** The objects of AMQP, from feature level 9 on. base/amqp/amqp-permissions.ts explains their names. */
+/** The AMQP objects, from feature level 9 on. base/amqp/amqp-permissions.ts explains their names. */
 export const AMQP_RESOURCES = ["vhost", "exchange", "queue"] as const;
 
 export const RESOURCES = [...CORE_RESOURCES, ...AMQP_RESOURCES] as const;

@@ -42,7 +42,7 @@ export const amqpLimits = {
   dyingMessages: 20_000,
   /** The body of a message. RabbitMQ has the same default. */
   bodyBytes: 16 * MIB,
-  /** What the broker offers to a connection. RabbitMQ has the same defaults. */
+  /** The limits that the broker offers to a connection. RabbitMQ has the same defaults. */
   channels: 2_047,
   frameBytes: 128 * KIB,
   frameBytesMin: 4 * KIB,
@@ -106,7 +106,7 @@ export const amqpLimits = {
   streamPortionBytes: MIB / 4,
   /** The time in which the leaders must look up the offsets of a stream. */
   streamLookupMs: 30_000,
-  /** A client divides an import into requests of this many entries or bytes. The entries that they refer to come on top. */
+  /** A client divides an import into requests of this many entries or bytes. The entries that they refer to do not count. */
   importEntriesAtOnce: 200,
   importBytesAtOnce: MIB,
   /** The entries in one request of an import over gRPC. */
@@ -125,11 +125,11 @@ export const temporaryLimits = {
   argumentBytes: 8 * MIB,
   deadLetterBatchBytes: MIB,
   deadLetterRetryMs: 500,
-  /** A name stays with its owner for so many election timeouts without a controller, and at least for `leaseMsMin`. */
+  /** A name stays with its owner for this many election timeouts without a controller, and at least for `leaseMsMin`. */
   electionsPerLease: 5,
   leaseMsMin: 5_000,
   renewalsPerLease: 10,
-  /** The factor by which the controller waits longer than a lease lasts. */
+  /** The controller waits for the duration of a lease times this factor. */
   leaseMargin: 1.1,
   /** A broker trusts its copy of a directory for this time after a ping. While it routes, it pings again after `pingMs`. */
   currentMs: 1_000,

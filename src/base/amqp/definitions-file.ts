@@ -67,7 +67,7 @@ export type FileEntry<List extends ListName> = {
   readonly [Field in keyof (typeof FIELDS)[List]]: (typeof FIELDS)[List][Field] extends FieldType<infer Value> ? Value : never;
 };
 
-/** A valid file of definitions itself, in which each entry names its virtual host, and occurs once. */
+/** This is itself a valid file of definitions, in which each entry names its virtual host, and occurs once. */
 export type DefinitionsFile = { readonly [List in ListName]: readonly FileEntry<List>[] };
 
 /** The fields that identify an entry. */

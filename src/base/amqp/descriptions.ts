@@ -1,4 +1,4 @@
-/** The objects of AMQP as operators see them. */
+/** The AMQP objects as operators see them. */
 import { jsonOfTable } from "./table-json.js";
 import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec } from "./topology.js";
 
@@ -16,7 +16,7 @@ export interface AmqpSpecs {
 
 export type AmqpObject = { [Kind in AmqpKind]: { readonly kind: Kind; readonly spec: AmqpSpecs[Kind] } }[AmqpKind];
 
-/** Where the messages of a queue are. */
+/** The location of a queue's messages. */
 export interface AmqpQueuePlace {
   /** A `stored` queue is a topic with a queue group, and a `stream` only a topic. A `temporary` queue is in the memory of one broker. */
   readonly kind: "stored" | "stream" | "temporary";

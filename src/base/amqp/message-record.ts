@@ -1,8 +1,8 @@
 /**
  * Converts between an AMQP message and a record. This is a stored format, and docs/amqp.md describes it for readers of other protocols.
  *
- * Every header of a message becomes a header of the record, as text or JSON. A header that is no string also stands in `amqp-types`, an AMQP table, from which
- * it is restored exactly. JSON with a list of types would not do: it rounds large integers, reorders keys, and cannot hold bytes.
+ * Every header of a message becomes a header of the record, as text or JSON. A header that is not a string is also in `amqp-types`, an AMQP table, from which
+ * it is restored exactly. JSON with a list of types is not enough: it rounds large integers, reorders keys, and cannot hold bytes.
  */
 import { QuireError } from "../errors.js";
 import { limits } from "../limits.js";

@@ -34,13 +34,13 @@ const TARGETS: Readonly<Record<PolicySpec["applyTo"], readonly PolicyTarget[]>> 
   streams: ["stream"],
 };
 
-/** As in RabbitMQ, a policy passes over a queue whose type does not support one of its keys, and the policy with the next priority applies. */
+/** As in RabbitMQ, a policy skips a queue whose type does not support one of its keys, and the policy with the next priority applies. */
 export function targetsOf({ applyTo, definition }: PolicySpec): PolicyTarget[] {
   const types = Object.keys(definition).map((key) => QUEUE_ARGUMENTS.get(`x-${key}`)?.types);
   return TARGETS[applyTo].filter((target) => target === "exchange" || types.every((supporting) => supporting?.includes(target) ?? true));
 }
 
-/** Checks all but the pattern. @throws QuireError PRECONDITION_FAILED, INVALID_FIELD */
+/** Checks everything except the pattern. @throws QuireError PRECONDITION_FAILED, INVALID_FIELD */
 export function checkPolicyDefinition(policy: PolicySpec): void {
   const { applyTo, priority, definition } = policy;
   const invalid = (problem: string) => preconditionFailed(`invalid ${describeObject("policy", policy)}: ${problem}`, policy);

@@ -73,7 +73,7 @@ export interface QueueRules {
   readonly segmentBytes?: number;
 }
 
-/** What a queue group knows of the AMQP queue that it serves. */
+/** A queue group's description of the AMQP queue that it serves. */
 export interface ServedQueue extends AmqpName {
   readonly rules: QueueRules;
   /** False if the queue has adopted an existing topic with `x-quire-topic`. */

@@ -33,12 +33,12 @@ export function sizeLimitsOf(broker: SizeLimits, topic: SizeSettings): SizeLimit
 /** Whether a topic may contain records above the usual limits. The setting stays when it is lowered or set to 0, like the records that it has admitted. */
 export const mayHaveLargeRecords = (topic: Pick<SizeSettings, "recordBytesMax"> | undefined): boolean => topic?.recordBytesMax !== undefined;
 
-/** The size of the largest record that brokers hand out uncompressed. Admission does not unpack compressed batches, so these can contain larger ones. */
+/** The size of the largest record that brokers hand out uncompressed. Admission does not unpack compressed batches, so they can contain larger ones. */
 export const servedBytesMaxOf = (topic: Pick<SizeSettings, "recordBytesMax"> | undefined): number =>
   mayHaveLargeRecords(topic) ? limits.largeBatchBytes : limits.batchBytes;
 
 /** Whether a batch or an entry of this size is large. Large ones have budgets and queues of their own, so that the others never wait for them. */
 export const isLarge = (bytes: number): boolean => bytes > limits.batchBytes;
 
-/** The bytes by which a body exceeds the usual limit of a batch. Limits for a batch together with other data grow by as much. */
+/** The bytes by which a body exceeds the usual limit of a batch. Limits that cover a batch and other data grow by the same amount. */
 export const excessBytesOf = (body: Uint8Array): number => Math.max(0, body.length - limits.batchBytes);

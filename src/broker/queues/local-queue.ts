@@ -11,7 +11,7 @@ import { AMQP_SERVINGS_MAX, WorkerShare } from "./worker-share.js";
 
 /** The number of jobs after which a round of deliveries lets other work run. */
 const JOBS_PER_ROUND = 10_000;
-/** The least that a lease counts toward a round of an AMQP queue. */
+/** The minimum cost of a lease in a round of an AMQP queue. */
 const JOBS_PER_TURN = 20;
 
 /** One queue group on this broker: matches the jobs of the partitions that the broker leads with the workers that are connected to it. */
@@ -32,7 +32,7 @@ export class LocalQueue implements DispatcherOwner {
   readonly #ready = new Set<Dispatcher>();
   readonly #woken = new Set<Dispatcher>();
   readonly #waiters = new Set<() => void>();
-  /** The highest waiting priority after the last round, and the workers whose room has changed since. The others need no news while it is the same. */
+  /** The highest waiting priority after the last round, and the workers whose room has changed since. The other workers need no update while that priority is unchanged. */
   #highest = -1;
   readonly #changed = new Set<Taker>();
   #isScheduled = false;
@@ -192,7 +192,7 @@ export class LocalQueue implements DispatcherOwner {
     }
   }
 
-  /** Deals the jobs of an AMQP queue to its consumers: one at a time, unless the queue is busy. Returns false if another round must follow. */
+  /** Distributes the jobs of an AMQP queue among its consumers: one at a time, unless the queue is busy. Returns false if another round must follow. */
   #deliverInTurns(): boolean {
     const nowMs = this.#services.clock.monotonicMs();
     const isReady = (taker: Taker): boolean => this.#isReady(taker, nowMs);

@@ -200,7 +200,7 @@ function admit(options: ProduceOptions, request: ProduceRequest, transaction: Ad
   return { replica, batch, sequences, admission, intake, indexed, reservation: options.queues.reserve(request), merger, mayWait };
 }
 
-/** Until the view is ready, it has the topic's settings of an old snapshot, which must refuse no batch for good. */
+/** Until the view is ready, the topic's settings come from an old snapshot, and must not cause a permanent refusal. */
 function checkForTopic(options: ProduceOptions, offered: OfferedBatch, settings: TopicSettings): RecordBatchHeader {
   const { view, records } = options;
   const { body, kafka } = offered;

@@ -1,4 +1,4 @@
-/** The commands that create and delete the objects of AMQP. */
+/** The commands that create and delete the AMQP objects. */
 import type { InferredOptionTypes } from "yargs";
 import { POLICY_KEYS } from "../../base/amqp/policy-definition.js";
 import { EXCHANGE_TYPES } from "../../base/amqp/topology.js";
@@ -14,7 +14,7 @@ import { isConfirmed } from "../output/prompt.js";
 
 const common = { ...jsonOption, ...connectionOptions };
 const flag = (describe: string) => ({ type: "boolean", default: false, describe }) as const;
-const transient = flag("Not durable, for clients that declare it so. It survives a restart anyway");
+const transient = flag("Not durable, to match the declaration of a client. It survives a restart anyway");
 
 interface Change {
   /** What `--json` prints. */
@@ -65,7 +65,7 @@ const policySet = command({
     pattern: { type: "string", requiresArg: true, demandOption: true, describe: "Regular expression that must match a part of the name" },
     set: { ...pairsOption(`One of ${POLICY_KEYS.join(", ")}`), demandOption: true },
     "apply-to": { choices: ["all", "exchanges", "queues", "classic_queues", "quorum_queues", "streams"], default: "all", describe: "Kind of objects" },
-    priority: { type: "number", requiresArg: true, default: 0, describe: "Of the matching policies, only that with the highest priority applies" },
+    priority: { type: "number", requiresArg: true, default: 0, describe: "Of the matching policies, only the one with the highest priority applies" },
     ...vhostOption,
     ...common,
   },
@@ -74,7 +74,7 @@ const policySet = command({
   ],
   run({ vhost, name, pattern, priority, ...args }) {
     const policy = { vhost, name, pattern, applyTo: args["apply-to"], priority, definition: parsePairs("set", args.set) };
-    // A misspelt limit must not pass for one that is in force.
+    // A misspelt limit must be refused, or the user would assume that it applies.
     const unknown = Object.keys(policy.definition).find((key) => !POLICY_KEYS.includes(key));
     if (unknown !== undefined) throw new QuireError("INVALID_FIELD", `--set ${unknown} has no effect; use one of ${POLICY_KEYS.join(", ")}`);
     return change(args, { facts: policy, run: (amqp) => amqp.declare("policy", policy), done: () => `Policy ${name} is set.` });

@@ -10,12 +10,12 @@ import { showProgressBar } from "../output/progress-bar.js";
 
 export const amqpImportCommand = command({
   usage: "amqp import <file>",
-  summary: "Create what the cluster lacks of RabbitMQ's definitions, and list what does not carry over. Can be repeated",
+  summary: "Create the missing objects from RabbitMQ's definitions, and list those that do not carry over. Can be repeated",
   positionals: { file: { type: "string", demandOption: true, describe: "File from rabbitmqctl export_definitions" } },
   options: {
     vhost: { type: "string", requiresArg: true, describe: "Only this virtual host and its users. The file of a single virtual host is imported into it" },
     ...dryRunOption,
-    verbose: { type: "boolean", default: false, describe: "Name every object that is created or left out" },
+    verbose: { type: "boolean", default: false, describe: "List every object that is created or left out" },
     ...jsonOption,
     ...connectionOptions,
     timeout: { ...connectionOptions.timeout, default: "60s", describe: "Give up if one request takes longer" },

@@ -1,4 +1,4 @@
-/** The commands that list the objects of AMQP. */
+/** The commands that list the AMQP objects. */
 import { formatCount, formatRate } from "../../base/text/format.js";
 import type { AmqpKind, AmqpObjects } from "../../client/index.js";
 import { exchangeFeatures, exchangeName, pairsText, queueKind } from "../../console/web/model/amqp.js";

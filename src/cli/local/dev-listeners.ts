@@ -16,7 +16,7 @@ export const devListeners = (
   flags: [...openFlags(environment, chosen), ...chosen.flatMap((listener) => devFlags(listener, environment))],
 });
 
-/** The management API comes with AMQP. Beside other ports than the usual ones, it takes free ports, so that a second cluster needs no further option. */
+/** The management API comes with AMQP. If AMQP does not use its usual ports, the API takes free ones, so that a second cluster needs no further option. */
 function managementPorts(chosen: readonly ChosenListener[], given: number | undefined): Record<string, number | "free"> {
   const { name, usualPort } = AMQP_MANAGEMENT;
   const amqp = chosen.find((listener) => listener.name === "amqp");

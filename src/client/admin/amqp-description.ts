@@ -7,7 +7,7 @@ type WithJson<Spec> = Omit<Spec, "arguments"> & { readonly arguments: Readonly<R
 /** Makes all but the named fields optional. */
 type Given<Fields, Name extends keyof Fields> = Pick<Fields, Name> & { readonly [Other in Exclude<keyof Fields, Name>]?: Fields[Other] | undefined };
 
-/** The objects of AMQP by their kind, as lists return them. */
+/** The AMQP objects by their kind, as lists return them. */
 export interface AmqpObjects {
   /** The number of exchanges leaves out the built-in ones. */
   readonly vhost: { readonly name: string } & Readonly<Record<"policies" | "exchanges" | "queues" | "bindings", number>>;
@@ -35,6 +35,6 @@ export interface AmqpDeclarations {
   readonly binding: Given<WithJson<BindingSpec>, "source" | "destination">;
 }
 
-/** What identifies an object. */
+/** The fields that identify an object. */
 export type AmqpNames = Pick<AmqpDeclarations, "vhost" | "binding"> &
   Readonly<Record<"policy" | "exchange" | "queue", { readonly vhost?: string | undefined; readonly name: string }>>;

@@ -117,7 +117,7 @@ export class AmqpAdmin {
   }
 
   /**
-   * Creates what the cluster lacks of RabbitMQ's definitions, and returns the outcome for each object. It changes no existing object, so it can be repeated.
+   * Creates the missing objects from RabbitMQ's definitions, and returns the outcome for each object. It changes no existing object, so it can be repeated.
    *
    * @param definitions the parsed JSON of `rabbitmqctl export_definitions`
    * @throws QuireError INVALID_FIELD and ENCRYPTION_REQUIRED before any change

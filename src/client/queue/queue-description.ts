@@ -71,7 +71,7 @@ export type JobState = "waiting" | "delayed" | "running" | "retrying" | "dead";
 /** Why a job is a dead letter: it has `failed` too often, its handler has `rejected` it, it has `lost` too many leases, has `expired`, or is `unreadable`. */
 export type DeadReason = "failed" | "rejected" | "lost" | "expired" | "unreadable";
 
-/** The reasons of AMQP queues. They are no values of `DeadReason`, because a program that handles each of those would no longer compile. */
+/** The reasons of AMQP queues. They are not values of `DeadReason`, because a program that handles each of those would no longer compile. */
 const NEAREST_REASONS = { maxlen: "expired", delivery_limit: "failed" } as const;
 
 /** The place of a job. The result of `send` is one. */

@@ -5,7 +5,7 @@ import type { AmqpAnswer } from "./messages.js";
 import { PAGE_FIELDS, pageOf } from "./read-routes.js";
 import type { Route } from "./routes.js";
 
-/** The requests that list the objects of AMQP. Names are parameters, because they can contain slashes. */
+/** The requests that list the AMQP objects. Names are parameters, because they can contain slashes. */
 export const amqpRoutes: readonly Route[] = [
   {
     kind: "read",

@@ -24,7 +24,7 @@ const CAPABILITIES = [
 ];
 
 export interface AmqpListenerOptions extends Omit<ListenerParts, "openSession">, Partial<Pick<AmqpEdge, "createParts">> {
-  /** What the broker says about itself. Clients choose features by them. */
+  /** The product and version that the broker reports. Clients use them to choose features. */
   readonly settings: { readonly product: string; readonly version: string };
 }
 

@@ -7,7 +7,7 @@ import type { JobsProgress } from "../../broker/transactions/transactions-port.j
 import type { SessionCall } from "../../security/session-call.js";
 
 /**
- * The same object stands for a queue until it is deleted. The caller has checked the permissions on the exchange or the queue, and charges the quota of
+ * The same object represents a queue until it is deleted. The caller has checked the permissions on the exchange or the queue, and charges the quota of
  * publishes. Methods that can fail throw QUEUE_NOT_FOUND after a deletion.
  */
 export interface AmqpQueue {

@@ -107,7 +107,7 @@ export class StreamSubscription implements Subscription {
     return false;
   }
 
-  /** Like in RabbitMQ, a consumer that retention has overtaken continues at the oldest message. */
+  /** As in RabbitMQ, a consumer that retention has overtaken continues at the oldest message. */
   async #read(): Promise<FollowedBatches> {
     const { routing, stream, call } = this.#reading;
     for (;;) {

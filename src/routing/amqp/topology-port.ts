@@ -21,12 +21,12 @@ export interface TopologyView {
   route(exchange: ExchangeInfo, message: AmqpMessage): Route;
   /**
    * Undefined if this broker has every change that was confirmed to a client, as it usually does. Otherwise the caller must wait for the promise before it
-   * routes, or calls an object missing. @throws QuireError NOT_READY
+   * routes, or reports an object as missing. @throws QuireError NOT_READY
    */
   catchUp(context: CallContext): Promise<void> | undefined;
   /**
    * Like `catchUp`, but never rejects, and does not wait while the controller is out of reach, so that publishes go on. The caller may then deliver a message,
-   * but needs `catchUp` before it calls one unroutable.
+   * but needs `catchUp` before it reports one as unroutable.
    */
   catchUpIfPossible(context: CallContext): Promise<void> | undefined;
 }
@@ -80,7 +80,7 @@ export interface TopologyAdmin {
   unbind(binding: BindingSpec, by: TopologyCall): Promise<void>;
   setPolicy(policy: PolicySpec, by: TopologyCall): Promise<void>;
   deletePolicy(at: AmqpName, by: TopologyCall): Promise<void>;
-  /** Returns a queue for consuming, purging or counting. Checks `read` if the use is that, and that an exclusive queue belongs to the connection. */
+  /** Returns a queue for consuming, purging or counting. Checks `read` if the use needs it, and that an exclusive queue belongs to the connection. */
   useQueue(at: AmqpName, use: "read" | "describe", by: TopologyCall): Promise<AmqpQueue>;
 }
 

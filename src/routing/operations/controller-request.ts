@@ -1,4 +1,4 @@
-/** The requests about moves, the states of brokers, the objects of AMQP and the versions of groups and topics, which only the controller answers. Between brokers they travel as JSON. */
+/** The requests about moves, the states of brokers, the AMQP objects and the versions of groups and topics, which only the controller answers. Between brokers they travel as JSON. */
 import type { NodeId } from "../../base/ids.js";
 import type { AmqpCommand, AmqpOutcome } from "../../cluster/amqp-info.js";
 import type { BrokerState, RemovalOptions } from "../../cluster/broker-info.js";

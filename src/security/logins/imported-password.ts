@@ -1,5 +1,5 @@
 /**
- * The passwords of users from RabbitMQ, which keeps a salt of four bytes and one hash of salt and password. A guess at such a hash costs next to nothing. Quire
+ * The passwords of users from RabbitMQ, which keeps a salt of four bytes and one hash of salt and password. Such a hash is very cheap to guess. Quire
  * therefore stores only a SCRAM verifier of the hash, which also takes as long to check as any other password.
  */
 import { createHash } from "node:crypto";

@@ -27,7 +27,7 @@ test("queues link to their groups and exchanges to their bindings, and the texts
   assert.equal(await page.locator("img").count(), 0);
 });
 
-test("the navigation offers the page if the cluster has objects of AMQP", options, async (t) => {
+test("the navigation offers the page if the cluster has AMQP objects", options, async (t) => {
   const { page } = await openConsole(t, "/topics", { amqp });
   await page.getByRole("navigation").getByRole("link", { name: "AMQP" }).waitFor();
 });

@@ -27,7 +27,7 @@ export interface MockOptions {
   /** Default: the cluster has feature level 3. */
   readonly transactions?: TransactionList;
   readonly connections?: ConnectionPage;
-  /** The objects of AMQP by their kind. */
+  /** The AMQP objects by their kind. */
   readonly amqp?: Readonly<Record<string, readonly object[]>>;
 }
 

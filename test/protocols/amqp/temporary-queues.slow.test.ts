@@ -9,7 +9,7 @@ import { until } from "../../support/until.js";
 const cluster = sharedCluster();
 const REPLY_TO = "amq.rabbitmq.reply-to";
 
-/** Null stands for a cancellation by the broker. */
+/** Null represents a cancellation by the broker. */
 async function consumed(channel: Channel, queue: string): Promise<(ConsumeMessage | null)[]> {
   const messages: (ConsumeMessage | null)[] = [];
   await channel.consume(queue, (message) => messages.push(message), { noAck: true });

@@ -134,7 +134,7 @@ export class Consumers {
     const { group, leases, partition } = this.#parts;
     leases.expireAll(worker);
     if (this.has(worker)) this.#leave(worker, () => {});
-    // A worker that still lives opens another link, and joins again.
+    // A live worker opens another link, and joins again.
     group.takerOf(worker)?.end(new QuireError("BROKER_UNREACHABLE", `broker ${partition.services.view.self} has lost its link to the broker of ${worker}`));
   }
 

@@ -2,7 +2,7 @@ import type { LeaseDraft } from "../dispatch/lease-draft.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { AmqpGroupState } from "../state/amqp-group-state.js";
 
-/** The horizon lies ahead by the jobs of the present and the last period. It is moved when half of that is left, which outlasts a lingering step. */
+/** The horizon is ahead by the number of jobs in the current and the previous period. It is moved when half of that is left, which outlasts a lingering step. */
 const PERIOD_MS = 400;
 const LEAD_MIN = 8;
 

@@ -28,7 +28,7 @@ export interface Unfit {
   unreadable(offset: number, problem: string): void;
 }
 
-/** Learns the times of each found job: that of its acceptance or its due time, and that of its expiry or 0. */
+/** Receives two times for each found job: its acceptance or due time, and its expiry time or 0. */
 export interface JobTimes {
   found(offset: number, readyMs: number, expiresMs: number, isMarked: boolean): void;
 }

@@ -8,7 +8,7 @@ import type { JobLanes } from "./job-lanes.js";
 
 const READ_RETRY_MS = 500;
 
-/** What a read is for: the group's filter, the look-ahead, the next job, or the limits of an AMQP queue. */
+/** The purpose of a read: the group's filter, the look-ahead, the next job, or the limits of an AMQP queue. */
 type Purpose = "filter" | "ahead" | "next" | "limits";
 
 /** Provides the records for one dispatcher. It has at most one read in flight for each purpose, and calls `wake` after each. */

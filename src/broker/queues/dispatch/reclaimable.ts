@@ -5,7 +5,7 @@ import type { GroupState } from "../state/group-state.js";
 import type { LeasedJobs } from "../state/lease.js";
 import { termOfLease } from "../state/lease-id.js";
 
-/** Returns the jobs of a lease that an earlier leader has sent without committing it, as far as nobody has got them since. Undefined if there are none. */
+/** Returns the jobs of a lease that an earlier leader has sent without committing it, except those that another worker has received since. Undefined if there are none. */
 export function reclaimable(
   { leaseId, offsets: named }: LeasedOffsets,
   partition: LedQueuePartition,

@@ -180,7 +180,7 @@ export class JobBatches {
     const body = await (frame.bodyFormat === BodyFormat.kafkaBatch
       ? records.fromKafka({ baseOffset, baseTimestampMs: batch.baseTimestampMs, body: frame.body }, pause)
       : records.uncompress(frame));
-    // Until the view is ready, it may lack the topic's setting, and a job that is too large becomes a dead letter for good.
+    // Until the view is ready, it may lack the topic's setting, and a job that is too large permanently becomes a dead letter.
     const recordBytesMax = view.ready ? servedBytesMaxOf(view.partitionOf(this.#replica.replicaSetId)?.topic.settings) : limits.largeBatchBytes;
     return { body, layout: await records.layoutInSlices(body, batch.recordCount, pause, recordBytesMax) };
   }

@@ -92,7 +92,7 @@ export class QueuePartition implements LedQueuePartition {
     const queues = this.services.queues();
     const groups = queues.groupsOf(this.topic);
     for (const [id, dispatcher] of this.dispatchers) {
-      // A group that has begun to serve an AMQP queue needs another dispatcher. The log may have said so before the metadata, which has the rules.
+      // A group that has begun to serve an AMQP queue needs another dispatcher. The log may show the change before the metadata, which has the rules.
       if (groups.some((group) => group.id === id && (group.amqp === undefined || dispatcher.limits !== undefined))) continue;
       this.dispatchers.delete(id);
       dispatcher.close();

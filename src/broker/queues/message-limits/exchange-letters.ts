@@ -18,7 +18,7 @@ const HOPELESS: ReadonlySet<Reason> = new Set(["RECORD_TOO_LARGE", "BATCH_TOO_LA
 
 type Outcome = "routed" | "discarded" | "kept";
 
-/** Workers of Quire's own protocol may serve the group too, and give up jobs for their reasons. */
+/** Workers of Quire's own protocol may serve the group too, and their dead letters have other reasons. */
 const deathReasonOf = (reason: DeadReason | undefined): DeathReason =>
   reason === "rejected" || reason === "expired" || reason === "maxlen" ? reason : "delivery_limit";
 
@@ -86,7 +86,7 @@ export class ExchangeLetters {
     this.#retryMs = refusal === undefined ? RETRY_MS_MIN : Math.min(RETRY_MS_MAX, 2 * this.#retryMs);
   }
 
-  /** Returns the refusal because of which some letters must be sent again. */
+  /** Returns the refusal if some letters must be sent again. */
   async #attempt(queue: ServedQueue): Promise<QuireError | undefined> {
     if (queue.rules.deadLetterExchange === undefined) return this.#endWithoutExchange();
     if (this.#round.size === 0) this.#round = await this.#read();
@@ -136,7 +136,7 @@ export class ExchangeLetters {
     return new Map(offsets.flatMap((offset) => (letters.has(offset) ? [[offset, letters.get(offset) as ExchangeLetter]] : [])));
   }
 
-  /** Passes over the letters that an operator's trim has deleted. */
+  /** Skips the letters that an operator's trim has deleted. */
   #next(): number[] {
     const offsets: number[] = [];
     for (const offset of this.#waiting) {

@@ -11,7 +11,7 @@ import type { ProduceRequest } from "../../data-plane-port.js";
 import type { RecordCodec } from "../../formats/record-codec.js";
 import type { BodySizes } from "./body-sizes.js";
 
-/** The room of an admitted batch. */
+/** The room that an admitted batch reserves. */
 export interface Reservation {
   /** Must be called when the batch is proposed, before the next batch is checked. */
   proposed(): void;

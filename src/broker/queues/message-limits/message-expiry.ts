@@ -18,12 +18,12 @@ export interface ExpiryParts {
   readonly expired: (offset: number) => void;
 }
 
-/** Knows when each message of one queue and partition expires. It is built together with the lanes, from the records that their search reads anyway. */
+/** Tracks the expiry time of each message in one partition of a queue. It is built together with the lanes, from the records that their search reads anyway. */
 export class MessageExpiry {
   readonly queueTtlMs: number | undefined;
   /** The waiting messages whose times must be read, because they were handed out before this object existed. */
   readonly unread = new OffsetSet();
-  /** Such messages that consumers still hold. Most are acknowledged, and never read. */
+  /** Messages with an unread time that consumers still hold. Most are acknowledged, and never read. */
   readonly #unknown = new OffsetSet();
   /** The held messages whose time has passed. They expire if they return. */
   readonly #overdue = new OffsetSet();

@@ -75,7 +75,7 @@ export class ReadyMessages {
     else this.#bytes -= this.sizes?.get(offset) ?? 0;
   }
 
-  /** Counts the bytes of up to `countMax` messages, oldest first. Returns the offset of a message whose size `read` cannot tell without a wait. */
+  /** Counts the bytes of up to `countMax` messages, oldest first. Returns the offset of a message whose size `read` cannot return at once. */
   measure(countMax: number, read: (offset: number) => number | undefined): number | undefined {
     for (let left = countMax; left > 0 && this.unsized.size > 0; left--) {
       const offset = this.unsized.next(0);

@@ -26,7 +26,7 @@ export interface SavedAmqpGroup extends Horizons {
   readonly consumers: readonly (readonly [string, ConsumerTerms])[];
 }
 
-/** What the replicated state of a group has in addition if it serves an AMQP queue. */
+/** The additional replicated state of a group that serves an AMQP queue. */
 export class AmqpGroupState {
   /** By the id of the worker, in the order in which they have joined. */
   readonly consumers: Map<string, ConsumerTerms>;

@@ -26,7 +26,7 @@ function bytesOf(object: Sized): number {
   return names.reduce((sum, name) => sum + byteLengthOf(name), byteLengthOf(object.vhost) + tableBytes(object.arguments));
 }
 
-/** The stored objects of AMQP with their indexes and totals. A binding never outlasts one of its ends. Only `checkRoom` and `vhost` refuse anything. */
+/** The stored AMQP objects with their indexes and totals. A binding never outlasts one of its ends. Only `checkRoom` and `vhost` refuse anything. */
 export class AmqpStore {
   readonly vhosts = new Map<string, Vhost>();
   readonly exchangeIds = new Set<number>();

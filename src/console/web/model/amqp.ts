@@ -1,4 +1,4 @@
-/** The texts about the objects of AMQP that the console and the command line share. */
+/** The texts about the AMQP objects that the console and the command line share. */
 import type { AmqpObjects } from "../../../client/index.js";
 
 /** Formats arguments, or the definition of a policy. A text is quoted only if it would read as something else. */

@@ -1,4 +1,4 @@
-/** What a channel gives its three parts, and what they offer to it and to each other. */
+/** The interfaces between a channel and its three parts, and among the parts. */
 import type { AmqpMessage } from "../../../base/amqp/message.js";
 import type { Logger, Metrics } from "../../../base/ports.js";
 import type { Delivery, DeliverySource, Disposition } from "../../../routing/amqp/amqp-queue.js";
@@ -38,7 +38,7 @@ export interface ChannelPort {
   readonly connection: ChannelConnection;
   /** Not available in the constructor of a part. */
   readonly parts: ChannelParts;
-  /** The queue that an empty name stands for. Undefined before the first `queue.declare`. */
+  /** The queue that an empty name refers to. Undefined before the first `queue.declare`. */
   lastQueue: string | undefined;
   /** False once the channel or its connection is closing, or the client has gone. Confirms still reach a client until it learns of the close. */
   readonly isOpen: boolean;

@@ -17,7 +17,7 @@ import { type Command, CommandQueue, runningBytesOf } from "./command-queue.js";
 import { ContentAssembler, type Publish } from "./content-assembler.js";
 import { handleMethod, isRequest, isSettlement } from "./handle-method.js";
 
-/** What the channels of one connection share. */
+/** The services that the channels of one connection share. */
 export interface ChannelHost extends Pick<ChannelPort, "vhost" | "routing" | "logger" | "metrics" | "connection"> {
   readonly output: Output;
   readonly holds: Holds;

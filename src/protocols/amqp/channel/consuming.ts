@@ -119,7 +119,7 @@ export class Consuming implements ConsumingPart {
     return this.#deliveries.settlements.settled();
   }
 
-  /** Like in RabbitMQ, a limit for each consumer removes the shared one. */
+  /** As in RabbitMQ, a limit for each consumer removes the shared one. */
   #setQos({ prefetchSize, prefetchCount, global }: Method<"basic.qos">): void {
     if (prefetchSize !== 0) throw new AmqpException("NOT_IMPLEMENTED", `prefetch_size!=0 (${prefetchSize})`);
     const isShared = global || QOS_BY_SPECIFICATION.has(this.#port.connection.clientProduct);
@@ -176,7 +176,7 @@ export class Consuming implements ConsumingPart {
     return tag === "" ? `amq.ctag-${Buffer.from(this.#port.routing.random.uuid().replaceAll("-", ""), "hex").toString("base64url")}` : tag;
   }
 
-  /** An unknown tag is no error, because the queue may have cancelled the consumer a moment earlier. */
+  /** An unknown tag is not an error, because the queue may have cancelled the consumer a moment earlier. */
   async #cancel({ consumerTag, noWait }: Method<"basic.cancel">): Promise<void> {
     if (this.#replies?.tag === consumerTag) this.#closeReplies();
     this.#deliveries.settlements.flush();

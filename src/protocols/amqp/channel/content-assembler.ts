@@ -57,7 +57,7 @@ export class ContentAssembler {
     return this.#bodySize === 0 ? this.#complete(NO_BYTES) : undefined;
   }
 
-  /** Lets go of the read buffer, which the header of an incomplete message would keep in memory. */
+  /** Releases the read buffer, which the header of an incomplete message would keep in memory. */
   detach(): void {
     if (this.#header === undefined || this.#isHeaderCopied) return;
     this.#header = Buffer.from(this.#header);

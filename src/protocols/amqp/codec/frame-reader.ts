@@ -37,7 +37,7 @@ export class FrameReader {
     this.#unreadBytes += chunk.length;
   }
 
-  /** Returns bytes that are no frame, or undefined until all have arrived. */
+  /** Returns bytes that are not a frame, or undefined until all have arrived. */
   take(count: number): Buffer | undefined {
     const bytes = this.#collect(count);
     if (bytes !== undefined) this.#spanning = undefined;

@@ -89,7 +89,7 @@ function writeField(target: Buffer, at: number, { domain, mask }: FieldLayout, v
     case "short":
       return target.writeUInt16BE(value as number, at);
     case "long":
-      // A queue may hold more messages than its count can say.
+      // A queue may hold more messages than the field can represent.
       return target.writeUInt32BE(Math.min(value as number, 0xffff_ffff), at);
     case "longlong":
       return writeLonglong(target, at, value as number);

@@ -2,7 +2,7 @@ import type { FieldTable } from "../../../base/amqp/field-table.js";
 import type { ChannelHost } from "../channel/channel.js";
 import type { InputBudget } from "./input-memory.js";
 
-/** What the connections of a listener share. */
+/** The state that the connections of a listener share. */
 export interface AmqpEdge extends Pick<ChannelHost, "routing" | "logger" | "metrics" | "createParts"> {
   readonly serverProperties: FieldTable;
   readonly budget: InputBudget;

@@ -9,7 +9,7 @@ import { AmqpException } from "../reply-codes.js";
 import type { AmqpEdge } from "./amqp-edge.js";
 import { logIn, mechanismsOf } from "./log-in.js";
 
-/** What a client has said about itself. It contains no slices of read buffers. */
+/** The properties that a client has announced. They contain no slices of read buffers. */
 export interface ClientFacts {
   readonly capabilities: ReadonlySet<string>;
   readonly clientProduct: string;

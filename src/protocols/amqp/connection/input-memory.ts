@@ -6,7 +6,7 @@ const STEP_BYTES = 256 * KIB;
 /** A connection that only reads ahead stays within this much. Otherwise a full disk would let blocked publishers exhaust the budget. */
 const FREE_BYTES = amqpLimits.readAheadBytes + amqpLimits.frameBytes;
 
-/** What the connections of a listener share. */
+/** The state that the connections of a listener share. */
 export class InputBudget {
   readonly requests: RequestBudget;
   readonly waiting = new Set<InputMemory>();
@@ -24,9 +24,9 @@ export class InputMemory {
   incompleteBytes = 0;
   /** The methods and messages that wait for their channels. */
   queuedBytes = 0;
-  /** The large messages that are being written. The client is not to blame for them. */
+  /** The large messages that are being written. The client cannot speed them up. */
   writingBytes = 0;
-  /** For how long other clients have needed the memory that this one holds. `Liveness` advances it. */
+  /** The time for which other clients have waited for the memory that this one holds. `Liveness` advances it. */
   neededMs = 0;
   readonly #budget: InputBudget;
   readonly #resume: () => void;

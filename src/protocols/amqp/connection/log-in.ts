@@ -1,4 +1,4 @@
-/** AMQP's mechanisms of login. Each needs only the client's first response. */
+/** AMQP's login mechanisms. Each needs only the client's first response. */
 import { type FieldTable, fieldOf } from "../../../base/amqp/field-table.js";
 import { readTable } from "../../../base/amqp/table-codec.js";
 import { QuireError } from "../../../base/errors.js";
@@ -29,7 +29,7 @@ export async function logIn(login: SessionLogin, { mechanism, response }: Method
 
 /** Returns the name of the user. @throws QuireError like `SessionLogin.logIn` */
 export async function logInAs(login: SessionLogin, given: Password | undefined, clientId: string): Promise<string> {
-  // An AMQP client cannot leave out its credentials. The default of all clients therefore counts as none, if none would do.
+  // An AMQP client cannot leave out its credentials. The default `guest`/`guest` therefore counts as no credentials wherever a login is optional.
   if (given === undefined || (given.user === GUEST && given.password === GUEST && !login.isStranger)) await login.logIn(undefined, clientId);
   else await login.logInWithPassword(given, clientId);
   return login.current?.user ?? given?.user ?? GUEST;

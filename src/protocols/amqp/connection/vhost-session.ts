@@ -23,7 +23,7 @@ const connectionClosed = new QuireError("CANCELLED", "the connection is closed")
 
 export const forced = (why: string): AmqpException => new AmqpException("CONNECTION_FORCED", why);
 
-/** What an open connection has in its virtual host: channels, exclusive queues and the permission to be there. */
+/** The state of an open connection in its virtual host: channels, exclusive queues and the permission to connect. */
 export class VhostSession {
   readonly channels: Channels;
   readonly holds: Holds;

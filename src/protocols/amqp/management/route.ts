@@ -1,4 +1,4 @@
-/** What a route gets, and how a path finds it. */
+/** The input of a route, and the matching of paths to routes. */
 import { amqpLimits } from "../../../base/amqp/amqp-limits.js";
 import { type FileEntry, type ListName, readDefinitions } from "../../../base/amqp/definitions-file.js";
 import type { AmqpName } from "../../../base/amqp/topology.js";

@@ -119,7 +119,7 @@ function decidePermission(importing: Importing, permission: FileEntry<"permissio
 const ruleNameFor = (vhost: string, name: string): string =>
   name.endsWith("*") ? `${ruleNameOf({ vhost, name: name.slice(0, -1) })}*` : ruleNameOf({ vhost, name });
 
-/** A rule for a missing user would wait for whoever gets that name later. */
+/** A rule for a missing user would apply to any later user of that name. */
 function withoutUser({ routing, outcomeOf }: Importing, name: string): Decision | undefined {
   const outcome = outcomeOf({ kind: "user", vhost: "", name });
   if (outcome === "skipped" || outcome === "failed") return skipped(`user ${name} is not imported`);

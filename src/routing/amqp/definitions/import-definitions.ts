@@ -23,7 +23,7 @@ export interface ImportOptions {
 const STAGES = [vhostSteps, userSteps, tagSteps, permissionSteps, unsupportedSteps, policySteps, exchangeSteps, queueSteps, bindingSteps];
 
 /**
- * Creates what the cluster lacks of RabbitMQ's definitions, and returns an entry for each object. It never changes an existing object, so it can be repeated.
+ * Creates the missing objects from RabbitMQ's definitions, and returns an entry for each object. It never changes an existing object, so it can be repeated.
  *
  * @throws QuireError INVALID_FIELD, PERMISSION_DENIED and FEATURE_LEVEL_UNSUPPORTED before any change; errors after which a repetition may succeed
  */

@@ -1,4 +1,4 @@
-/** The objects that a caller may describe. Whoever may not describe a virtual host sees nothing of it. */
+/** The objects that a caller may describe. A caller that may not describe a virtual host sees none of its objects. */
 import type { Permission } from "../../../base/access/access.js";
 import { onExchange, onQueue, onVhost } from "../../../base/amqp/amqp-permissions.js";
 import { vhostNotFound } from "../../../base/amqp/amqp-refusals.js";

@@ -73,6 +73,6 @@ function namesOf(sequence: Sequence): PatternNames {
   const to = inner.findLastIndex((part) => part !== REST) + 1;
   const stem = inner.slice(from, to).map((part) => (part === DOT ? "." : part));
   if (stem.some((part) => typeof part === "symbol")) return NOTHING;
-  // Without `^`, the text may also be in the middle of a name, which no rule can say.
+  // Without `^`, the text may also be in the middle of a name, which no rule can express.
   return { names: [stem.join("") + (hasEnd && to === inner.length ? "" : "*")], isExact: hasStart && from === 0 && !inner.includes(DOT) };
 }

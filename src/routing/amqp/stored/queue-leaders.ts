@@ -60,7 +60,7 @@ export class QueueLeaders {
     return change;
   }
 
-  /** Waits for the changes that are under way. A get need not wait for acknowledgements, which the leader commits without haste. */
+  /** Waits for the changes that are under way. A get need not wait for acknowledgements, which the leader commits lazily. */
   async earlier(which: "all" | "addingReady"): Promise<void> {
     if (this.#changes !== undefined) await Promise.all([...this.#changes].flatMap(([change, addsReady]) => (addsReady || which === "all" ? [change] : [])));
   }
@@ -83,7 +83,7 @@ export class QueueLeaders {
       const whole = { ...request, topic, group, partition } as unknown as PartitionRequest<Kind> & { readonly kind: Kind };
       const [outcome] = await askPartitions<Kind>(routing, [whole], ownCall(countdown(routing.clock, Math.min(ATTEMPT_MS, leftMs())), signal));
       if (!(outcome instanceof QuireError)) return outcome as PartitionAnswer<Kind>;
-      // A leader that has not applied the declaration yet may call the topic missing. After a deletion, this broker's view follows soon.
+      // A leader that has not applied the declaration yet may report the topic as missing. After a deletion, this broker's view follows soon.
       const mayPass = isGone(outcome) || outcome.retry !== "never" || outcome.reason === "WRITE_OUTCOME_UNKNOWN";
       if (!mayPass || signal.aborted || leftMs() <= RETRY_MS) throw isGone(outcome) ? amqpQueueNotFound(this.#first) : outcome;
       await awaitView(routing, RETRY_MS, signal, () => true);

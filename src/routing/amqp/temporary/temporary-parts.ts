@@ -14,7 +14,7 @@ export interface RelayOptions {
   readonly electionTimeoutMs: number;
 }
 
-/** What temporary queues use of `Routing`. */
+/** The parts of `Routing` that temporary queues use. */
 export interface TemporaryRouting {
   readonly view: Pick<ClusterView, "self" | "controller" | "featureLevel" | "featureLevelOf" | "brokers" | "broker" | "isAlive" | "leader" | "watch">;
   readonly queuesAdmin: Pick<QueuesAdmin, "controllerTerm" | "confirmController">;
@@ -24,7 +24,7 @@ export interface TemporaryRouting {
   readonly relay: RelayOptions | undefined;
 }
 
-/** What the classes of this folder share. */
+/** The services that the classes of this folder share. */
 export interface TemporaryParts {
   readonly routing: TemporaryRouting;
   readonly stored: StoredTopology;

@@ -80,7 +80,7 @@ export interface ExchangeBinding {
   readonly arguments: FieldTable;
 }
 
-/** The same object stands for a binding from `added` to `removed`. */
+/** The same object represents a binding from `added` to `removed`. */
 export interface TemporaryBinding extends ExchangeBinding, BindingSpec {
   readonly queue: AmqpQueue;
 }
@@ -95,7 +95,7 @@ export interface BindingWatcher {
   removed(binding: TemporaryBinding, isInCharge: boolean): Promise<void> | undefined;
 }
 
-/** What temporary queues need to know of the cluster metadata. */
+/** The parts of the cluster metadata that temporary queues need. */
 export interface StoredTopology {
   /** False for a virtual host that this broker does not know. */
   hasVhost(vhost: string): boolean;

@@ -70,7 +70,7 @@ export async function bind(known: KnownTopology, binding: BindingSpec, by: Topol
   await (stored.hasBinding(binding) ? known.changes.awaitBrokers() : change(known, { kind: "bind", binding: pack(binding) }, by));
 }
 
-/** As in RabbitMQ, a missing binding, exchange or queue is no error. */
+/** As in RabbitMQ, a missing binding, exchange or queue is not an error. */
 export async function unbind(known: KnownTopology, binding: BindingSpec, by: TopologyCall): Promise<void> {
   const { exchange, queue } = await endsOf(known, binding, by);
   if (exchange !== undefined && queue?.kind === "temporary") {

@@ -20,7 +20,7 @@ import { retrying } from "./stored-changes.js";
 const EMPTY: QueueCounts = { ready: 0, unacknowledged: 0, consumers: 0 };
 /** The maximum time that a deletion without conditions waits for the number of messages. A queue without a leader can still be deleted. */
 const COUNT_MS_MAX = 2_000;
-/** All that a queue's owner can do with its topic. */
+/** The operations that a queue's owner can perform on its topic. */
 const OWNING: readonly Operation[] = ["create", "read", "write", "delete"];
 
 const onTopic = (operations: readonly Operation[], name: string): Permission[] => operations.map((operation) => ({ operation, resource: "topic", name }));
@@ -116,7 +116,7 @@ export async function useQueue(known: KnownTopology, at: AmqpName, use: "read" |
   return queue;
 }
 
-/** As in RabbitMQ, a missing queue is no error. */
+/** As in RabbitMQ, a missing queue is not an error. */
 export async function deleteQueue(known: KnownTopology, at: AmqpName, options: QueueDeletion, by: TopologyCall): Promise<number> {
   await begin(known, [onQueue("delete", at)], by);
   const info = known.routing.view.amqp.queue(at);

@@ -31,7 +31,7 @@ export async function retrying<Result>(
   }
 }
 
-/** A limit stays, and after a conflict the caller must look at the object again. */
+/** A retry does not help with a limit, and after a conflict the caller must read the object again. */
 const isFailover = ({ retry, reason }: QuireError): boolean => retry !== "never" && reason !== "QUOTA_EXCEEDED" && reason !== "CONFLICT";
 
 /** Changes the stored objects through the controller, also across its failover. */

@@ -15,7 +15,7 @@ import type { Deliveries } from "./deliveries.js";
 import type { Origin } from "./settlements.js";
 import type { SharedPrefetch, Sharer } from "./shared-prefetch.js";
 
-/** What the consumers of a channel have in common. */
+/** The state that the consumers of a channel share. */
 export interface ConsumerHost {
   readonly port: ChannelPort;
   readonly deliveries: Deliveries;
@@ -86,7 +86,7 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
     return this.#held < this.#heldMax;
   }
 
-  /** Like in RabbitMQ, a consumer without acknowledgements uses none of the shared limit, but waits while it is exhausted. */
+  /** As in RabbitMQ, a consumer without acknowledgements uses none of the shared limit, but waits while it is exhausted. */
   get room(): number {
     const { port, shared } = this.#host;
     if (this.#state !== "active" || port.unsentBytes > amqpLimits.unsentGrantedBytes || shared.isExhausted) return 0;
@@ -146,7 +146,7 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
     if (this.#state !== "active") return;
     const { port, deliveries } = this.#host;
     if (port.connection.capabilities.has("consumer_cancel_notify")) port.send({ kind: "basic.cancel", consumerTag: this.tag, noWait: true });
-    // The client would otherwise wait for ever beside a queue that fills.
+    // The client would otherwise wait for ever while its queue fills.
     else if (error.reason === "PERMISSION_DENIED") port.fail(error);
     if (port.isOpen) deliveries.settlements.track(this.cancel());
   }

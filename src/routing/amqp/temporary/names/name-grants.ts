@@ -7,7 +7,7 @@ import type { TemporaryParts } from "../temporary-parts.js";
 import { GrantTable } from "./grant-table.js";
 import { nameOfKey } from "./queue-names.js";
 
-/** What this broker knows as the controller of one term. */
+/** This broker's state as the controller of one term. */
 interface Office {
   readonly term: number;
   /** Every lease of an earlier controller has ended by then, because it was asked for before this controller's election. */

@@ -64,7 +64,7 @@ export class MemoryQueue implements AmqpQueue {
     return this.#rules;
   }
 
-  /** Like in RabbitMQ, a new TTL applies only to later messages. */
+  /** As in RabbitMQ, a new TTL applies only to later messages. */
   set rules(rules: QueueRules) {
     if (rules.expiresMs !== this.#rules.expiresMs) this.#use();
     this.#rules = rules;

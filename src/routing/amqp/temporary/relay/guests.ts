@@ -25,7 +25,7 @@ export class Guests {
     if (this.#isClosed) session.link.close(stopping());
   }
 
-  /** Must be called when the view changes. The stream of a frozen or cut-off broker would stay open for long, and keep its deliveries. */
+  /** Must be called when the view changes. The stream of a frozen or cut-off broker would stay open for a long time, and keep its deliveries. */
   dropLost(): void {
     for (const { hello, link } of this.#sessions) if (hello !== undefined && !this.#view.isAlive(hello.from)) link.close(notConnected(hello.from));
   }

@@ -52,7 +52,7 @@ export interface HeldNames {
 type Exchange<Fields, Answer = void> = { readonly fields: Fields; readonly answer: Answer };
 type AtQueue<Fields = unknown> = { readonly queue: QueueAddress } & Fields;
 
-/** What a guest sends, by kind. A source is a subscription or a getter, numbered by the guest. */
+/** The notes of a guest, by kind. A source is a subscription or a getter, numbered by the guest. */
 export type GuestNotes = {
   hello: Exchange<{ readonly from: NodeId; readonly lane: Lane }>;
   /** The answer follows all changes that the owner has made so far. */
@@ -80,7 +80,7 @@ export type GuestNotes = {
   collect: Exchange<{ readonly term: number }, HeldNames>;
 };
 
-/** What an owner sends. The directory comes first as a whole, between `begin` and `complete`, and then as changes. */
+/** The notes of an owner. The directory comes first as a whole, between `begin` and `complete`, and then as changes. */
 export type OwnerNotes = {
   begin: Exchange<{ readonly start: string }>;
   complete: Exchange<{ readonly newestId: number }>;

@@ -72,7 +72,7 @@ export class RemoteOwner implements QueueOwner {
       this.#ping = undefined;
     });
     if (nowMs < this.#currentUntilMs) return undefined;
-    // A link may have been broken for long without a sign, and a new one would work.
+    // A link may have been broken unnoticed for a long time, and a new one would work.
     return this.#ping.then(() => (this.#dialer.link === link ? this.catchUp(nowMs, redials) : redials > 0 ? this.catchUp(nowMs, redials - 1) : undefined));
   }
 

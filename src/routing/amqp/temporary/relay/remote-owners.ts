@@ -95,7 +95,7 @@ export class RemoteOwners {
     return owner;
   }
 
-  /** Returns the connected broker that has made a name, if only that broker can tell whether the name exists. */
+  /** Returns the connected broker that has generated a name, if no other broker knows whether the name exists. */
   #makerOf(name: string): RemoteOwner | undefined {
     const made = parseQueueName(name);
     const nodeId = made?.owner ?? ownerOfReplyName(name);

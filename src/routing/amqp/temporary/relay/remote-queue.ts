@@ -40,7 +40,7 @@ export class RemoteQueue implements AmqpQueue {
   readonly address: QueueAddress;
   readonly bindings: QueueBindings;
   readonly owner: QueueOwner;
-  /** The sources that must learn what becomes of this queue. */
+  /** The sources to notify when this queue returns or ends. */
   readonly sources = new Set<RemoteSource>();
   #isDeleted = false;
 
