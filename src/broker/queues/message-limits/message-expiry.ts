@@ -3,7 +3,7 @@ import type { JobBatch } from "../leader/job-batch.js";
 import type { GroupState } from "../state/group-state.js";
 import { TimeHeap } from "./time-heap.js";
 
-/** A message that arrives with a shorter TTL is first offered to the waiting consumers, unless it is already older than this. */
+/** A message that arrives with a shorter TTL is first offered to the waiting consumers, unless it is older than this and was readable before. */
 const OFFER_MS = 1_000;
 /** The times of finished messages are removed when they exceed this number and that of the others. */
 const STALE_MAX = 1_024;
@@ -12,6 +12,8 @@ export interface ExpiryParts {
   readonly state: GroupState;
   readonly queueTtlMs: number | undefined;
   readonly nowMs: () => number;
+  /** Whether the message has only just become readable. Its commit may have taken longer than its TTL. */
+  readonly isNew: (offset: number) => boolean;
   /** Whether a consumer has the message, or is about to get it. */
   readonly isHeld: (offset: number) => boolean;
   /** Called for an unfinished message that is not held. */
@@ -54,7 +56,8 @@ export class MessageExpiry {
   found(offset: number, readyMs: number, ownMs: number): void {
     const expiresMs = this.#expiresMs(readyMs, ownMs);
     if (expiresMs === Number.POSITIVE_INFINITY) return;
-    if (expiresMs - readyMs >= OFFER_MS || readyMs + OFFER_MS <= this.#parts.nowMs()) return this.#times.push(expiresMs, offset);
+    const { nowMs, isNew } = this.#parts;
+    if (expiresMs - readyMs >= OFFER_MS || (readyMs + OFFER_MS <= nowMs() && !isNew(offset))) return this.#times.push(expiresMs, offset);
     this.#arriving.push(readyMs, offset);
     this.#arrivingUntil.set(offset, expiresMs);
   }

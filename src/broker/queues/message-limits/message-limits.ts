@@ -113,6 +113,7 @@ export class MessageLimits implements JobTimes {
       state,
       queueTtlMs: this.#queue.rules.messageTtlMs,
       nowMs: partition.services.nowMs,
+      isNew: (offset) => this.#offeredEnd >= 0 && offset >= this.#offeredEnd,
       isHeld: (offset) => state.leased.has(offset) || leases.granting.has(offset),
       expired: (offset) => this.#isWaiting(offset) && this.#remove(offset, "expired"),
     });

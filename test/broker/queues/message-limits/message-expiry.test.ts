@@ -58,6 +58,19 @@ test("a TTL of 0 delivers only to a consumer that waits", async () => {
   assert.deepEqual([queue.delivered(), queue.letters], [["taken"], ["nobody expired", "no room expired"]]);
 });
 
+test("a TTL of 0 delivers to a waiting consumer after a slow commit too", async () => {
+  const queue = await amqpGroup({ ...DLX, messageTtlMs: 0 });
+  await queue.giveRoom(1);
+  const { replica } = queue;
+  const propose = replica.propose.bind(replica);
+  replica.propose = (...proposal) => {
+    propose(...proposal);
+    Object.assign(replica.frames.at(-1) as object, { acceptedTimeMs: queue.clock.wallMs() - 5_000 });
+  };
+  await queue.publish(["taken", "no room"]);
+  assert.deepEqual([queue.delivered(), queue.letters], [["taken"], ["no room expired"]]);
+});
+
 test("the TTL of a delayed message counts from its due time", async () => {
   const queue = await amqpGroup({ ...DLX, messageTtlMs: 2_000 });
   await queue.publish(["queue"], { delayMs: 5_000 });
