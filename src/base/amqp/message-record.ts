@@ -30,6 +30,7 @@ const EXCHANGE = "amqp-exchange";
 const ROUTING_KEY = "amqp-routing-key";
 const TYPES = "amqp-types";
 const DEAD_LETTER = "amqp-dead-letter";
+const COPIES = "amqp-copies";
 const TRUE = Buffer.from("true");
 /** The header in which AMQP consumers get the key of a record of another protocol. */
 const KEY = "quire-key";
@@ -53,13 +54,14 @@ const PROPERTIES: ReadonlyMap<string, Property> = new Map([
   ["amqp-cluster-id", "clusterId"],
 ]);
 
-export function recordOfMessage({ exchange, routingKey, properties, body, isDeadLetter }: AmqpMessage): {
+export function recordOfMessage({ exchange, routingKey, properties, body, isDeadLetter, copies }: AmqpMessage): {
   readonly value: Buffer;
   readonly headers: RecordHeader[];
 } {
   const headers: RecordHeader[] = [{ key: ROUTING_KEY, value: bytesOf(routingKey) }];
   if (exchange !== "") headers.push({ key: EXCHANGE, value: bytesOf(exchange) });
   if (isDeadLetter === true) headers.push({ key: DEAD_LETTER, value: TRUE });
+  if (copies !== undefined) headers.push({ key: COPIES, value: encodeTable(copies) });
   for (const [key, property] of PROPERTIES) {
     const value = properties[property];
     if (value !== undefined) headers.push({ key, value: bytesOf(String(value)) });
@@ -89,11 +91,13 @@ export function messageOfRecord({ key, value, headers }: MessageRecord, queue: s
   let exchange = "";
   let routingKey: string | undefined;
   let typed: FieldTable | undefined;
+  let copies: FieldTable | undefined;
   let isDeadLetter = false;
   for (const header of headers) {
     const isShort = header.value.length <= amqpLimits.nameBytes;
-    const table = header.key === TYPES ? tableOrUndefined(header.value) : undefined;
-    if (table !== undefined) typed = table;
+    const table = header.key === TYPES || header.key === COPIES ? tableOrUndefined(header.value) : undefined;
+    if (table !== undefined && header.key === COPIES) copies = table;
+    else if (table !== undefined) typed = table;
     else if (isShort && header.key === ROUTING_KEY) routingKey = textOf(header.value);
     else if (isShort && header.key === EXCHANGE) exchange = textOf(header.value);
     else if (header.key === DEAD_LETTER) isDeadLetter = true;
@@ -105,7 +109,7 @@ export function messageOfRecord({ key, value, headers }: MessageRecord, queue: s
   }
   if (typed !== undefined || plain.length > 0) properties.headers = merged(plain, typed ?? []);
   const message = { exchange, routingKey: routingKey ?? queue, properties, body: value ?? Buffer.alloc(0) };
-  return isDeadLetter ? { ...message, isDeadLetter } : message;
+  return isDeadLetter || copies ? { ...message, ...(isDeadLetter && { isDeadLetter }), ...(copies && { copies }) } : message;
 }
 
 function setProperty(properties: MessageProperties, { key, value }: RecordHeader): boolean {

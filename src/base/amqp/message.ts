@@ -28,4 +28,6 @@ export interface AmqpMessage {
   readonly body: Buffer;
   /** Whether a broker has written the header `x-death`, and not a client. */
   readonly isDeadLetter?: boolean;
+  /** The `CC` and `BCC` that route a dead letter of the message, if they differ from its headers. Consumers do not get them. */
+  readonly copies?: FieldTable;
 }

@@ -2,9 +2,10 @@
 import { amqpLimits } from "../../base/amqp/amqp-limits.js";
 import { onExchange } from "../../base/amqp/amqp-permissions.js";
 import { describeObject, exchangeNotFound, preconditionFailed } from "../../base/amqp/amqp-refusals.js";
-import { fieldOf, withoutField } from "../../base/amqp/field-table.js";
+import { fieldOf } from "../../base/amqp/field-table.js";
 import type { AmqpMessage } from "../../base/amqp/message.js";
 import { delayMsOf } from "../../base/amqp/message-delay.js";
+import { withHiddenBlindCopies } from "../../base/amqp/routing-keys.js";
 import { decodedBytes, tableBytes } from "../../base/amqp/table-codec.js";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
@@ -40,7 +41,6 @@ export class MessageRouter {
   route(message: AmqpMessage): RoutedMessage | Promise<RoutedMessage> {
     const waiting = this.#checkPermission(message.exchange);
     if (waiting !== undefined) return waiting.then(() => this.route(message));
-    checkProperties(message, this.#publisher.user);
     const behind = this.#topology.catchUpIfPossible(this.#publisher.call);
     return behind === undefined ? this.#routeOrCatchUp(message) : behind.then(() => this.#routeOrCatchUp(message));
   }
@@ -64,8 +64,9 @@ export class MessageRouter {
     const exchange = this.#topology.exchange({ vhost: this.#publisher.vhost, name: message.exchange });
     if (exchange === undefined) return undefined;
     if (exchange.internal) throw new QuireError("PERMISSION_DENIED", `cannot publish to internal ${describeObject("exchange", exchange)}`);
+    checkProperties(message, this.#publisher.user);
     const { queues, delayed } = this.#topology.route(exchange, message);
-    const routed = { queues, delayed, message: withoutBlindCopies(message) };
+    const routed = { queues, delayed, message: withHiddenBlindCopies(message) };
     if (queues.length > 1) checkCopies(routed);
     return routed;
   }
@@ -109,13 +110,7 @@ function checkProperties({ properties: { expiration, userId, headers } }: AmqpMe
 }
 
 function checkCopies({ message, queues }: RoutedMessage): void {
-  const [bytes, limit] = [queues.length * decodedBytes(message.properties.headers), amqpLimits.copiedHeaderBytes];
+  const [bytes, limit] = [queues.length * (decodedBytes(message.properties.headers) + decodedBytes(message.copies)), amqpLimits.copiedHeaderBytes];
   if (bytes > limit)
     throw preconditionFailed(`the headers need ${bytes} bytes of memory for ${queues.length} queues; the limit is ${limit}: send fewer headers`);
-}
-
-function withoutBlindCopies(message: AmqpMessage): AmqpMessage {
-  const { headers } = message.properties;
-  if (headers === undefined || fieldOf(headers, "BCC") === undefined) return message;
-  return { ...message, properties: { ...message.properties, headers: withoutField(headers, "BCC") } };
 }

@@ -40,6 +40,16 @@ test("a confirmed message is in every bound queue, whichever broker is asked, an
   }
 });
 
+test("a request with two faults gets the reply code that RabbitMQ checks first", async () => {
+  const client = await cluster().raw(1);
+  client.publish(1, "", { exchange: uniqueName("missing"), properties: { expiration: "soon" } });
+  assert.equal((await client.next(1, "channel.close")).replyCode, 404);
+  const queue = await declare(await plainChannel(2), { exclusive: true });
+  await assert.rejects((await plainChannel(1)).bindQueue(queue, "amq.headers", "", { "x-match": "some" }), { code: 406 });
+  await assert.rejects((await plainChannel(1)).bindQueue(queue, "amq.headers", ""), { code: 405 });
+  await assert.rejects((await plainChannel(1)).unbindQueue(queue, "amq.headers", ""), { code: 405 });
+});
+
 test("an unroutable mandatory message is returned before its confirm, and another one is only confirmed", async () => {
   const channel = await cluster().channel();
   const events: string[] = [];

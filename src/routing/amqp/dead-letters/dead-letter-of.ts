@@ -2,6 +2,7 @@
 import type { DeathReason } from "../../../base/amqp/death-reason.js";
 import { type Field, type FieldTable, type FieldValue, fieldOf, integerOf, longField, textField, withField } from "../../../base/amqp/field-table.js";
 import type { AmqpMessage } from "../../../base/amqp/message.js";
+import { copiesOf, keysIn } from "../../../base/amqp/routing-keys.js";
 import { textOf } from "../../../base/amqp/short-text.js";
 
 export interface Death {
@@ -29,13 +30,16 @@ export function deadLetterOf(message: AmqpMessage, death: Death): AmqpMessage {
     ...(earlier.length === 0 ? summary("first") : []),
     ...summary("last"),
   ];
-  const isKept = ([name]: Field): boolean => !(name === "CC" && death.routingKey !== undefined) && !added.some((field) => field[0] === name);
+  const isKept = ([name]: Field): boolean => !added.some((field) => field[0] === name);
+  // A dead-letter routing key replaces all keys, but the header `CC` stays.
+  const copies = death.routingKey === undefined ? message.copies : fieldOf(properties.headers, "CC") && [];
   return {
     exchange: death.exchange,
     routingKey: death.routingKey ?? message.routingKey,
     properties: { ...properties, headers: [...(properties.headers ?? []).filter(isKept), ...added] },
     body: message.body,
     isDeadLetter: true,
+    ...(copies && { copies }),
   };
 }
 
@@ -55,14 +59,16 @@ function deathsOf({ isDeadLetter, properties }: AmqpMessage): FieldTable[] {
 /** A client of another protocol can write any count, and the result must fit into 64 bits. */
 const nextCount = (entry: FieldTable): number => Math.min((integerOf(fieldOf(entry, "count")) ?? 0) + 1, Number.MAX_SAFE_INTEGER);
 
-function newEntry({ exchange, routingKey, properties: { headers, expiration } }: AmqpMessage, { queue, reason, timeMs }: Death): FieldTable {
+function newEntry(message: AmqpMessage, { queue, reason, timeMs }: Death): FieldTable {
+  const { exchange, routingKey } = message;
+  const { expiration } = message.properties;
   const entry: FieldTable = [
     ["count", longField(1)],
     ["reason", textField(reason)],
     ["queue", textField(queue)],
     ["time", { type: "T", value: BigInt(Math.floor(timeMs / 1_000)) }],
     ["exchange", textField(exchange)],
-    ["routing-keys", { type: "A", value: [textField(routingKey), ...itemsOf(fieldOf(headers, "CC")).filter(({ type }) => type === "S")] }],
+    ["routing-keys", { type: "A", value: [routingKey, ...keysIn(copiesOf(message), "CC")].map(textField) }],
   ];
   return expiration === undefined ? entry : [["original-expiration", textField(expiration)], ...entry];
 }

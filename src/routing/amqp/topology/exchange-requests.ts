@@ -63,6 +63,7 @@ export async function bind(known: KnownTopology, binding: BindingSpec, by: Topol
   if (destinationType === "queue" && queue === undefined) throw amqpQueueNotFound(at);
   if (destinationType === "exchange" && known.exchange(at) === undefined) throw exchangeNotFound(at);
   checkBindingArguments(exchange, binding.arguments);
+  if (queue !== undefined) checkOwner(queue, by);
   if (queue?.kind === "temporary") return await known.temporary.bind(queue, temporaryBinding(exchange, binding), by.call);
   // Publishers need no permission on the queue, so the binding would let them write into an adopted topic.
   const info = queue && stored.queue(at);
@@ -74,6 +75,7 @@ export async function bind(known: KnownTopology, binding: BindingSpec, by: Topol
 export async function unbind(known: KnownTopology, binding: BindingSpec, by: TopologyCall): Promise<void> {
   const { exchange, queue } = await endsOf(known, binding, by);
   if (exchange !== undefined && queue?.kind === "temporary") {
+    checkOwner(queue, by);
     return await known.temporary.unbind(queue, temporaryBinding(exchange, binding), by.call).catch((thrown: unknown) => {
       if (!(thrown instanceof QuireError && thrown.reason === "QUEUE_NOT_FOUND")) throw thrown;
     });
@@ -97,7 +99,6 @@ async function endsOf(known: KnownTopology, { vhost, source, destination, destin
   checkVhost(known, from);
   const queue = isToQueue ? await lookUpQueue(known, to, by.call) : undefined;
   const exchange = known.exchange(from);
-  if (exchange !== undefined && queue !== undefined) checkOwner(queue, by);
   return { exchange, queue };
 }
 

@@ -3,6 +3,7 @@ import { fieldOf } from "../../../base/amqp/field-table.js";
 import type { AmqpMessage } from "../../../base/amqp/message.js";
 import { ALTERNATE_EXCHANGE } from "../../../base/amqp/policy-definition.js";
 import { stringOf } from "../../../base/amqp/queue-arguments.js";
+import { routingKeysOf } from "../../../base/amqp/routing-keys.js";
 import type { AmqpName, ExchangeInfo } from "../../../base/amqp/topology.js";
 import type { AmqpView } from "../../../cluster/amqp-info.js";
 import type { AmqpQueue } from "../amqp-queue.js";
@@ -66,7 +67,7 @@ export class Router {
   }
 
   route(start: ExchangeInfo, message: AmqpMessage): Route {
-    const keys = keysOf(message);
+    const keys = routingKeysOf(message);
     if (start.name === "") return { queues: this.#named(start.vhost, keys), delayed: NONE_DELAYED };
     const walk: Walk = { keys, message, queues: new Set(), exchanges: new Set<ExchangeInfo>().add(start) };
     let isDelayed = false;
@@ -125,12 +126,4 @@ export class Router {
     this.#alternates.set(exchange, name);
     return name;
   }
-}
-
-/** Returns the routing key and the strings in `CC` and `BCC`, each once. */
-function keysOf({ routingKey, properties: { headers } }: AmqpMessage): string[] {
-  const [copies, blindCopies] = [fieldOf(headers, "CC"), fieldOf(headers, "BCC")];
-  if (copies === undefined && blindCopies === undefined) return [routingKey];
-  const fields = [copies, blindCopies].flatMap((field) => (field?.type === "A" ? field.value : []));
-  return [...new Set([routingKey, ...fields.flatMap((field) => stringOf(field) ?? [])])];
 }

@@ -4,6 +4,7 @@ import type { DeathReason } from "../../../../src/base/amqp/death-reason.js";
 import { type FieldTable, textField } from "../../../../src/base/amqp/field-table.js";
 import type { AmqpMessage } from "../../../../src/base/amqp/message.js";
 import { messageOfRecord, recordOfMessage } from "../../../../src/base/amqp/message-record.js";
+import { routingKeysOf, withHiddenBlindCopies } from "../../../../src/base/amqp/routing-keys.js";
 import { jsonOfTable, tableOfJson } from "../../../../src/base/amqp/table-json.js";
 import { deadLetterOf, queuesOfCycle } from "../../../../src/routing/amqp/dead-letters/dead-letter-of.js";
 
@@ -24,6 +25,7 @@ test("a dead letter has one entry for each queue and reason, newest first", () =
   const letter = die(die(die(MESSAGE, "a", "expired"), "b", "rejected", "other"), "a", "expired");
   assert.deepEqual([letter.exchange, letter.routingKey, letter.properties.expiration], ["dlx", "other", undefined]);
   assert.deepEqual(headersOf(letter), {
+    CC: ["copy"],
     "x-death": [
       { count: 2, queue: "a", reason: "expired", time: 7, exchange: "in", "routing-keys": ["key", "copy"], "original-expiration": "100" },
       { count: 1, queue: "b", reason: "rejected", time: 7, exchange: "dlx", "routing-keys": ["key", "copy"] },
@@ -31,6 +33,16 @@ test("a dead letter has one entry for each queue and reason, newest first", () =
     ...{ "x-first-death-exchange": "in", "x-first-death-queue": "a", "x-first-death-reason": "expired" },
     ...{ "x-last-death-exchange": "dlx", "x-last-death-queue": "a", "x-last-death-reason": "expired" },
   });
+});
+
+test("a dead letter is routed by CC and BCC until a dead-letter routing key replaces them, and never shows BCC", () => {
+  const published = withHiddenBlindCopies({ ...MESSAGE, properties: { headers: tableOfJson({ CC: ["copy"], BCC: ["blind"] }) } });
+  const kept = die(die(published, "a", "rejected"), "b", "rejected");
+  assert.deepEqual(routingKeysOf(kept), ["key", "copy", "blind"]);
+  assert.doesNotMatch(JSON.stringify(headersOf(kept)), /blind/);
+  const replaced = die(die(kept, "c", "rejected", "other"), "d", "rejected");
+  assert.deepEqual([routingKeysOf(replaced), headersOf(replaced)["CC"]], [["other"], ["copy"]]);
+  assert.match(JSON.stringify(headersOf(replaced)["x-death"]), /^\[\{[^}]*"routing-keys":\["other"\]/);
 });
 
 test("a cycle consists of the deaths since the last rejection", () => {

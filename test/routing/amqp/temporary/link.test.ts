@@ -16,6 +16,7 @@ const MESSAGES: AmqpMessage[] = [
   { exchange: "", routingKey: "", properties: {}, body: Buffer.alloc(0) },
   { exchange: "é", routingKey: "k", properties: { headers: [], correlationId: "\udcff", timestamp: 2n ** 64n - 1n }, body: Buffer.from("body") },
   { exchange: "x", routingKey: "k", properties: { headers: [["n", { type: "s", value: -2 }]], priority: 0 }, body: Buffer.from([0]), isDeadLetter: true },
+  { exchange: "x", routingKey: "k", properties: {}, body: Buffer.alloc(0), copies: [["BCC", { type: "A", value: [] }]] },
 ];
 
 test("frames arrive unchanged, wherever their bytes are cut", () =>

@@ -9,28 +9,44 @@ export interface PackedMessage {
 }
 
 /** The rest of a message, fit for JSON. */
-export interface Envelope extends Omit<AmqpMessage, "properties" | "body"> {
+export interface Envelope extends Omit<AmqpMessage, "properties" | "body" | "copies"> {
   readonly properties: Omit<MessageProperties, "headers" | "timestamp">;
   readonly timestamp?: string | undefined;
+  /** The encoded table in base64. */
+  readonly copies?: string;
 }
 
 /** An estimate of the objects of a waiting message. */
 const OVERHEAD_BYTES = 512;
 
-export function packMessage({ properties: { headers, timestamp, ...properties }, body, exchange, routingKey, isDeadLetter }: AmqpMessage): PackedMessage {
-  const envelope = { exchange, routingKey, properties, timestamp: timestamp?.toString(), ...(isDeadLetter === true && { isDeadLetter }) };
+export function packMessage({
+  properties: { headers, timestamp, ...properties },
+  body,
+  exchange,
+  routingKey,
+  isDeadLetter,
+  copies,
+}: AmqpMessage): PackedMessage {
+  const envelope = {
+    exchange,
+    routingKey,
+    properties,
+    timestamp: timestamp?.toString(),
+    ...(isDeadLetter === true && { isDeadLetter }),
+    ...(copies && { copies: encodeTable(copies).toString("base64") }),
+  };
   return { envelope, headers: headers && encodeTable(headers), body };
 }
 
-export function unpackMessage({ envelope: { timestamp, ...envelope }, headers, body }: PackedMessage): AmqpMessage {
+export function unpackMessage({ envelope: { timestamp, copies, ...envelope }, headers, body }: PackedMessage): AmqpMessage {
   const properties: MessageProperties = { ...envelope.properties };
   if (headers !== undefined) properties.headers = readTable(headers);
   if (timestamp !== undefined) properties.timestamp = BigInt(timestamp);
-  return { ...envelope, properties, body };
+  return { ...envelope, properties, body, ...(copies !== undefined && { copies: readTable(Buffer.from(copies, "base64")) }) };
 }
 
 export function memoryOf({ envelope, headers, body }: PackedMessage): number {
-  let bytes = OVERHEAD_BYTES + envelope.exchange.length + envelope.routingKey.length + (headers?.length ?? 0) + body.length;
+  let bytes = OVERHEAD_BYTES + envelope.exchange.length + envelope.routingKey.length + (envelope.copies?.length ?? 0) + (headers?.length ?? 0) + body.length;
   for (const value of Object.values(envelope.properties)) if (typeof value === "string") bytes += value.length;
   return bytes;
 }
