@@ -1,5 +1,5 @@
 /** The command `npm run test:amqp`. The README of this folder describes it. */
-import { goDriver, installation, nodePackages, ownDependency, pythonPackages } from "../support/outside-clients/installation.js";
+import { condaPackage, goDriver, installation, nodePackages, ownDependency, pythonPackages } from "../support/outside-clients/installation.js";
 import { runSuites } from "../support/outside-clients/run-suites.js";
 import { sourceOf } from "./source-of.js";
 
@@ -30,4 +30,5 @@ await runSuites("AMQP", import.meta.url, {
   spring: [jars("spring-rabbit", "4.1.0", "java/SpringDriver.java"), "spring"],
   "perf-test": [jars("perf-test", "2.22.1"), "perf-test"],
   "amqp091-go": [goDriver(sourceOf("go"), "amqp091-go", "-tags", "integration", "github.com/rabbitmq/amqp091-go"), "amqp091-go"],
+  rabbitmq: [condaPackage("rabbitmq-server", "4.2.5"), "rabbitmq"],
 });

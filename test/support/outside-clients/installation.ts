@@ -1,6 +1,6 @@
 /** Puts a client from a package registry into the user's cache folder. */
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { lacks, run } from "../../deploy/artefacts/tools.js";
@@ -76,6 +76,24 @@ export function goDriver(module: string, name: string, ...tested: readonly strin
     ...(tested.length === 0 ? [] : [[...go, "test", "-c", "-vet=off", "-buildvcs=false", "-o", join(folder, "tests"), ...tested]]),
   ];
   return installation({ name, version, tools: ["go"], sources, commands });
+}
+
+/** Installs a program from conda-forge, with the folder as its prefix. A prefix contains its own path, so a file marks it as complete, and not a rename. */
+export function condaPackage(name: string, version: string): Installation {
+  const folder = join(CACHE, `${name}-${version}`);
+  const mark = join(folder, "installed");
+  return {
+    folder,
+    lacks: () => !existsSync(mark) && (lacks("micromamba") || `${name} ${version} is not installed; add --install`),
+    version: async () => version,
+    async install() {
+      if (existsSync(mark) || lacks("micromamba")) return;
+      console.log(`installing ${name} ${version} in ${folder}`);
+      rmSync(folder, { recursive: true, force: true });
+      await run(["micromamba", "create", "-y", "-q", "-p", folder, "--override-channels", "-c", "conda-forge", `${name}=${version}`]);
+      writeFileSync(mark, "");
+    },
+  };
 }
 
 /** A development dependency of this project. */

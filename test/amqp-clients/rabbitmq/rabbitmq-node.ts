@@ -1,0 +1,99 @@
+import assert from "node:assert/strict";
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { freePorts } from "../../../src/local-cluster/free-ports.js";
+import { CLIENT_FOLDER } from "../../support/outside-clients/client-stage.js";
+import { until } from "../../support/until.js";
+
+/** One RabbitMQ node on free ports of the loopback interface. All its files are in a temporary folder. */
+export class RabbitmqNode implements AsyncDisposable {
+  readonly address: string;
+  readonly #folder = mkdtempSync(join(tmpdir(), "quire-rabbitmq-"));
+  readonly #children: ChildProcess[] = [];
+  #output = "";
+
+  private constructor(port: number) {
+    this.address = `127.0.0.1:${port}`;
+    process.once("exit", this.#remove);
+  }
+
+  static async start(): Promise<RabbitmqNode> {
+    const [port = 0, epmdPort = 0, distributionPort = 0] = await freePorts(3);
+    const node = new RabbitmqNode(port);
+    try {
+      await node.#start(epmdPort, distributionPort);
+      return node;
+    } catch (error) {
+      await node[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const ends = this.#children.filter(isRunning).map((child) => once(child, "close"));
+    this.#kill();
+    await Promise.all(ends);
+    process.off("exit", this.#remove);
+    this.#remove();
+  }
+
+  async #start(epmdPort: number, distributionPort: number): Promise<void> {
+    const file = (name: string): string => join(this.#folder, name);
+    const settings = [`listeners.tcp.1 = ${this.address}`, "distribution.listener.interface = 127.0.0.1", "log.console = true", "log.file = false"];
+    writeFileSync(file("rabbitmq.conf"), `${settings.join("\n")}\n`);
+    writeFileSync(file("plugins"), "[].\n");
+    const env = {
+      PATH: [join(CLIENT_FOLDER, "bin"), process.env["PATH"]].join(delimiter),
+      // Erlang writes its cookie into the home folder.
+      HOME: this.#folder,
+      LC_ALL: "C.UTF-8",
+      ERL_EPMD_ADDRESS: "127.0.0.1",
+      ERL_EPMD_PORT: String(epmdPort),
+      // Idle schedulers would otherwise spin, and take the CPU from the brokers.
+      ERL_AFLAGS: "-kernel inet_dist_use_interface {127,0,0,1} +sbwt none +sbwtdcpu none +sbwtdio none",
+      RABBITMQ_NODENAME: "rabbit@localhost",
+      RABBITMQ_DIST_PORT: String(distributionPort),
+      RABBITMQ_CONFIG_FILE: file("rabbitmq.conf"),
+      RABBITMQ_ENABLED_PLUGINS_FILE: file("plugins"),
+      RABBITMQ_MNESIA_BASE: file("data"),
+      RABBITMQ_LOG_BASE: file("logs"),
+    };
+    // A node that finds no epmd starts one as a daemon, which would stay behind.
+    this.#spawn(join(CLIENT_FOLDER, "bin", "epmd"), ["-d"], env);
+    await this.#untilPrinted("epmd running");
+    this.#spawn(join(CLIENT_FOLDER, "lib", "rabbitmq", "sbin", "rabbitmq-server"), [], env);
+    await this.#untilPrinted("Server startup complete");
+  }
+
+  /** Each program gets a process group, because the server is a script that starts Erlang as its child. */
+  #spawn(program: string, args: readonly string[], env: NodeJS.ProcessEnv): void {
+    const child = spawn(program, args, { cwd: this.#folder, env, detached: true, stdio: ["ignore", "pipe", "pipe"] });
+    const note = (text: unknown): void => {
+      this.#output = `${this.#output.slice(-4_000)}${String(text)}`;
+    };
+    child.on("error", note);
+    for (const stream of [child.stdout, child.stderr]) stream.on("data", note);
+    this.#children.push(child);
+  }
+
+  #untilPrinted(text: string): Promise<void> {
+    return until(() => {
+      assert.ok(this.#children.every(isRunning), `RabbitMQ has not started:\n${this.#output}`);
+      return this.#output.includes(text);
+    }, `RabbitMQ prints "${text}"`);
+  }
+
+  #kill(): void {
+    for (const child of this.#children.splice(0)) if (child.pid !== undefined && isRunning(child)) process.kill(-child.pid, "SIGKILL");
+  }
+
+  readonly #remove = (): void => {
+    this.#kill();
+    rmSync(this.#folder, { recursive: true, force: true, maxRetries: 3 });
+  };
+}
+
+const isRunning = ({ exitCode, signalCode }: ChildProcess): boolean => exitCode === null && signalCode === null;
