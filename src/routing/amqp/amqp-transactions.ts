@@ -32,6 +32,10 @@ export class AmqpTransactions {
     this.#whole = new WholeTransactions(routing, ids);
   }
 
+  get usedBytes(): number {
+    return this.#bytes;
+  }
+
   /** Counts the memory of messages that wait for their commit. A negative number frees it. @throws QuireError THROTTLED */
   reserve(bytes: number): void {
     const limit = amqpLimits.openTransactionsBytes;
@@ -50,9 +54,9 @@ export class AmqpTransactions {
    */
   async commit(copies: Copies, jobs: Progress["jobs"], call: SessionCall, wasBehind = false): Promise<void> {
     const stored = [...copies].filter(([{ kind }]) => kind !== "temporary");
-    const steps = stored.reduce((sum, [, messages]) => sum + messages.length, jobs.length);
-    // A single step is atomic by itself, and saves the round to the coordinator. The caller settles the acks afterwards in any case.
-    if (steps > 1 || (wasBehind && stored.length > 0)) await this.#transact(new Map(stored), jobs, call, wasBehind);
+    const messageCount = stored.reduce((sum, [, messages]) => sum + messages.length, 0);
+    // A single message is atomic by itself, and saves the round to the coordinator. A plain ack would not report a lease that a failover has lost.
+    if (messageCount > 1 || jobs.length > 0 || (wasBehind && stored.length > 0)) await this.#transact(new Map(stored), jobs, call, wasBehind);
     else for (const refusal of await refusalsOf(stored, call)) throw refusal;
     const temporary = [...copies].filter(([{ kind }]) => kind === "temporary");
     for (const { message } of await refusalsOf(temporary, call)) throw preconditionFailed(`partial tx completion: ${message}`);

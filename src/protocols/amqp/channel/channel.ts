@@ -11,7 +11,7 @@ import type { Content, ContentMethod, Method, MethodKind } from "../codec/method
 import type { Holds } from "../connection/holds.js";
 import type { InputMemory } from "../connection/input-memory.js";
 import type { Output } from "../connection/output.js";
-import { AmqpException, closeFieldsOf, replyOf } from "../reply-codes.js";
+import { AmqpException, closeFieldsOf, REPLY_CODES, replyOf } from "../reply-codes.js";
 import type { ChannelConnection, ChannelPart, ChannelParts, ChannelPort, Handled } from "./channel-port.js";
 import { type Command, CommandQueue, runningBytesOf } from "./command-queue.js";
 import { ContentAssembler, type Publish } from "./content-assembler.js";
@@ -61,6 +61,8 @@ export class Channel implements ChannelPort {
   /** Whether the client accepts nothing but the closing handshake. */
   #isMute = false;
   #hasClientClosed = false;
+  /** What the first error has closed. */
+  #failure: "channel" | "connection" | undefined;
   #refusal: Method<"channel.close"> | undefined;
   #finished: (() => void) | undefined;
 
@@ -122,8 +124,12 @@ export class Channel implements ChannelPort {
   }
 
   fail(error: unknown, cause?: MethodKind): void {
-    if (this.#state === "closing" || this.#state === "closed") return;
+    if (this.#failure !== undefined || this.#state === "closed") return;
     const reply = replyOf(error);
+    const isLate = this.#state === "closing";
+    this.#failure = reply.isHard || isLate ? "connection" : "channel";
+    // The client waits for a close-ok, which would hide that one of its last messages or acks is lost.
+    if (isLate) return this.#host.fail(reply.replyCode === REPLY_CODES.INTERNAL_ERROR ? error : new AmqpException("INTERNAL_ERROR", reply.replyText), cause);
     if (!reply.isHard) this.#refusal = { kind: "channel.close", ...closeFieldsOf(reply, cause) };
     void this.#close();
     if (reply.isHard) this.#host.fail(error, cause);
@@ -300,6 +306,7 @@ export class Channel implements ChannelPort {
   }
 
   #confirmClose(): void {
+    if (this.#failure === "connection") return;
     this.#host.output.send(this.id, { kind: "channel.close-ok" });
     this.#host.removed(this.id);
   }

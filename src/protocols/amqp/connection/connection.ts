@@ -8,7 +8,7 @@ import { FrameReader } from "../codec/frame-reader.js";
 import { type Frame, FrameType, PROTOCOL_HEADER } from "../codec/frames.js";
 import { readMethod } from "../codec/method-codec.js";
 import type { Method, MethodKind } from "../codec/methods.js";
-import { AmqpException, closeFieldsOf, refusalOf, replyOf } from "../reply-codes.js";
+import { AmqpException, closeFieldsOf, REPLY_CODES, refusalOf, replyOf } from "../reply-codes.js";
 import type { AmqpEdge } from "./amqp-edge.js";
 import { type Agreed, Handshake } from "./handshake.js";
 import { InputMemory } from "./input-memory.js";
@@ -227,8 +227,11 @@ export class Connection implements ProtocolConnection {
 
   readonly #fail = (error: unknown, cause: MethodKind | undefined): void => {
     if (!this.#isClosing || !(error instanceof AmqpException)) this.#report(refusalOf(error));
-    if (this.#isClosing) return;
     const reply = replyOf(error);
+    // A channel has lost a message or an ack while the client waits for its close-ok.
+    if (this.#state === "closing" && this.#hasClientClosed && reply.replyCode === REPLY_CODES.INTERNAL_ERROR)
+      this.#refusal ??= { kind: "connection.close", ...closeFieldsOf(reply, cause) };
+    if (this.#isClosing) return;
     // A client without this capability takes the end of the socket for a refused login.
     const isSilent = cause === "connection.start-ok" && this.#handshake.client?.capabilities.has("authentication_failure_close") === false;
     if (this.#hasHeader && !isSilent) this.#refusal = { kind: "connection.close", ...closeFieldsOf(reply, cause) };

@@ -78,7 +78,7 @@ export class StoredGetter implements Getter, WorkerUser {
   }
 
   lost(error: QuireError): void {
-    if (this.#closed === undefined) this.#events.lost(error);
+    this.#events.lost(error);
   }
 
   ended(): void {

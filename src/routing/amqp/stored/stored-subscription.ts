@@ -96,7 +96,7 @@ export class StoredSubscription implements Subscription, WorkerUser {
   }
 
   lost(error: QuireError): void {
-    if (this.#closed === undefined) this.#consumer.lost(error);
+    this.#consumer.lost(error);
   }
 
   ended(error: QuireError): void {

@@ -15,6 +15,8 @@ import { isGone, type QueueLeaders } from "./queue-leaders.js";
 
 const OUTCOMES = { ack: "done", requeue: "retry", reject: "deadLetter", release: "release" } as const satisfies Record<Disposition, Outcome>;
 
+const areTransacted = ({ transacted }: HeldLease, offsets: readonly number[]): boolean => offsets.every((offset) => transacted?.has(offset) === true);
+
 /** A consumer or a getter, as its worker sees it. */
 export interface WorkerUser {
   readonly description: string;
@@ -161,13 +163,16 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
 
   async #send(lease: HeldLease, offsets: readonly number[], outcome: Outcome): Promise<void> {
     if (offsets.length === 0) return;
+    // A message that is back in the queue needs no requeue.
+    const mustCount = outcome === "done" || outcome === "deadLetter";
     try {
       const { lost } = await this.work.settle({ ...jobsOf(lease, offsets), outcome, error: "", delayMs: 0, progress: undefined });
-      // A message that is back in the queue needs no requeue.
-      if (outcome === "done" || outcome === "deadLetter") this.#lose(lease, lost);
+      if (mustCount) this.#lose(lease, lost);
     } catch (thrown) {
-      // The work has ended. `end` reports that, unless this worker was closed.
       if (!(thrown instanceof QuireError)) throw thrown;
+      // The work has ended, so the message may return. A close-ok must not hide that.
+      const isDeleted = isGone(thrown.cause instanceof QuireError ? thrown.cause : thrown) || this.#queue.current() === undefined;
+      if (mustCount && !isDeleted && !areTransacted(lease, offsets)) this.#user.lost(thrown);
     }
   }
 
@@ -175,8 +180,9 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
    * A lease that a failover has lost closes no channel. Its messages are delivered again as `redelivered`, and a result for them changes nothing. The check is
    * deferred, because a job is revoked just before it arrives under a lease of the next leader.
    */
-  #lose({ partition, leaseId, transacted }: HeldLease, offsets: readonly number[]): void {
-    if (offsets.every((offset) => transacted?.has(offset) === true)) return;
+  #lose(lease: HeldLease, offsets: readonly number[]): void {
+    if (areTransacted(lease, offsets)) return;
+    const { partition, leaseId } = lease;
     void Promise.resolve().then(() => {
       const { routing, info } = this.#queue;
       const replicaSetId = routing.view.partition({ topic: info.topic, partition })?.replicaSetId;

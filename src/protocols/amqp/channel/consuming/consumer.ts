@@ -138,7 +138,7 @@ export class Consumer implements QueueConsumer, Origin, Sharer {
   }
 
   lost(error: QuireError): void {
-    if (this.#state !== "closed") this.#host.port.fail(error);
+    this.#host.port.fail(error);
   }
 
   cancelled(error: QuireError): void {
