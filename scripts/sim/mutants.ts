@@ -28,7 +28,8 @@ const options = await yargs(hideBin(process.argv))
   .parseAsync();
 
 /** The option of `npm run sim` that selects the clients. */
-type Workload = "queues" | "transactions" | "compaction" | "operations" | undefined;
+const WORKLOADS = ["queues", "transactions", "compaction", "amqp", "operations"] as const;
+type Workload = (typeof WORKLOADS)[number] | undefined;
 
 interface Finding {
   readonly mutant: Mutant;
@@ -59,8 +60,7 @@ async function find(mutant: Mutant): Promise<Finding> {
   try {
     const { leftTo } = mutant;
     if (leftTo !== undefined) return { mutant, foundBy: (await failsTests(build.folder, leftTo)) ? leftTo : undefined };
-    const workload =
-      mutant.part === "queues" || mutant.part === "transactions" || mutant.part === "compaction" || mutant.part === "operations" ? mutant.part : undefined;
+    const workload = WORKLOADS.find((name) => name === mutant.part);
     for (let first = 1; first <= seeds; ) {
       const failure = await firstFailure(seedsFrom(first, seeds - first + 1), workload, build.worker);
       if (failure === undefined) break;

@@ -25,9 +25,10 @@ export function summaryOf({ seeds, violations, tally, realMs }: Total): string {
   const transactions = `${figure(tally.transactions)} transactions (${figure(tally.committedRecords)} records committed, ${figure(tally.abortedRecords)} aborted), `;
   const moves = `${figure(tally.movedReplicas)} replicas moved away, ${figure(tally.removedBrokers)} brokers removed, `;
   const compaction = `${figure(tally.keyedRecords)} records with keys (${figure(tally.compactedRecords)} removed by compaction, ${figure(tally.views)} views compared), `;
+  const amqp = Object.entries(tally.amqp).map(([what, count]) => `${figure(count)} ${what}`);
   return (
     `${figure(seeds)} seeds, ${hours.toFixed(2)} simulated hours${pace}, ${figure(tally.events)} events, ${figure(tally.elections)} elections, ` +
-    `${figure(injected)} faults (${byKind}), ${figure(tally.acknowledged)} acknowledgements checked, ${figure(tally.merged)} merged entries, ${figure(tally.read)} records read, ${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, ${jobCalls === 0 ? "" : jobs}${tally.transactions === 0 ? "" : transactions}${tally.keyedRecords === 0 ? "" : compaction}${tally.movedReplicas === 0 ? "" : moves}${figure(tally.halted)} halted in doubt, ${figure(violations)} violations`
+    `${figure(injected)} faults (${byKind}), ${figure(tally.acknowledged)} acknowledgements checked, ${figure(tally.merged)} merged entries, ${figure(tally.read)} records read, ${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, ${jobCalls === 0 ? "" : jobs}${tally.transactions === 0 ? "" : transactions}${tally.keyedRecords === 0 ? "" : compaction}${amqp.length === 0 ? "" : `AMQP (${amqp.join(", ")}), `}${tally.movedReplicas === 0 ? "" : moves}${figure(tally.halted)} halted in doubt, ${figure(violations)} violations`
   );
 }
 
@@ -36,7 +37,7 @@ export interface Failure extends PlanOptions {
   readonly report: string;
 }
 
-export function reportOf({ seed, mode, minutes, pace, brokers, queues, transactions, compaction, operations, report }: Failure): string {
-  const fixed = `${pace === undefined ? "" : ` --pace ${pace}`}${brokers === undefined ? "" : ` --brokers ${brokers}`}${queues === true ? " --queues" : ""}${transactions === true ? " --transactions" : ""}${compaction === true ? " --compaction" : ""}${operations === true ? " --operations" : ""}`;
+export function reportOf({ seed, mode, minutes, pace, brokers, queues, transactions, compaction, amqp, operations, report }: Failure): string {
+  const fixed = `${pace === undefined ? "" : ` --pace ${pace}`}${brokers === undefined ? "" : ` --brokers ${brokers}`}${queues === true ? " --queues" : ""}${transactions === true ? " --transactions" : ""}${compaction === true ? " --compaction" : ""}${amqp === true ? " --amqp" : ""}${operations === true ? " --operations" : ""}`;
   return `VIOLATION in seed ${seed}\nto repeat it: npm run sim -- --seed ${seed} --mode ${mode} --minutes ${minutes}${fixed}\n${report}`;
 }

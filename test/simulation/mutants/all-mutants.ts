@@ -1,3 +1,4 @@
+import { amqpMutants } from "./amqp-mutants.js";
 import { brokerMutants } from "./broker-mutants.js";
 import { clientMutants } from "./client-mutants.js";
 import { clusterMutants } from "./cluster-mutants.js";
@@ -31,6 +32,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...transactionMutants,
   ...operationMutants,
   ...compactionMutants,
+  ...amqpMutants,
   ...writeMutants,
   ...consensusMutants,
 ];

@@ -26,6 +26,7 @@ export const PARTS = [
   "queues",
   "transactions",
   "compaction",
+  "amqp",
   "operations",
   "streams",
 ] as const;

@@ -65,3 +65,12 @@ test("a run with operations repeats too, and has moved replicas", async () => {
   assert.equal(again.hash, first.hash);
   assert.ok(first.tally.movedReplicas > 0, JSON.stringify(first.tally));
 });
+
+test("a run with AMQP clients repeats too, and has failovers under open channels", async () => {
+  const run = { ...RUN, seed: 1, minutes: 0.1, amqp: true };
+  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
+
+  assert.equal(first.violation, undefined);
+  assert.equal(again.hash, first.hash);
+  assert.ok((first.tally.amqp["failovers under an open channel"] ?? 0) > 0, JSON.stringify(first.tally));
+});

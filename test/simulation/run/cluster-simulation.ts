@@ -1,10 +1,13 @@
 import { KIB } from "../../../src/base/limits.js";
 import type { LocalReplicaManager } from "../../../src/replica/replica-manager.js";
 import { SimNetwork } from "../../../src/testing/network/sim-network.js";
+import { checkAmqpSafety, findUnfinished } from "../checkers/amqp/check-amqp.js";
 import { checkHistory } from "../checkers/check-history.js";
 import type { AnomalyName } from "../checkers/client-history.js";
 import { Violation } from "../checkers/violation.js";
 import { World } from "../kernel/world.js";
+import { AmqpClients } from "./amqp/amqp-clients.js";
+import { withAmqp } from "./amqp/amqp-plan.js";
 import { ClusterObserver } from "./cluster-observer.js";
 import { describeReplicas, mayHaveHalted, whyClusterUnsettled } from "./cluster-state.js";
 import { CompactionClients } from "./compaction/compaction-clients.js";
@@ -74,6 +77,7 @@ export class ClusterSimulation {
   readonly queues: QueueClients | undefined;
   readonly transactions: TransactionClients | undefined;
   readonly compaction: CompactionClients | undefined;
+  readonly amqp: AmqpClients | undefined;
   readonly tally = emptyTally();
   readonly #faults: FaultInjector;
   readonly #changes: ClusterChanges | undefined;
@@ -120,6 +124,7 @@ export class ClusterSimulation {
       plan.compaction &&
       compactionObserver &&
       new CompactionClients({ world, network, plan: plan.compaction, brokers, connect, observer: compactionObserver, isReady });
+    this.amqp = plan.amqp && new AmqpClients({ world, network, plan: plan.amqp, brokers: this.brokers, isReady });
     const others = [...(this.queues?.senders ?? []), ...(this.transactions?.others ?? []), ...(this.compaction?.writers ?? [])];
     this.clients = [...createWorkload({ world, network, plan, brokers, recorder }), ...others, ...this.#finishers];
     this.#faults = new FaultInjector(this);
@@ -145,6 +150,7 @@ export class ClusterSimulation {
     this.queues?.observer.addTo(tally);
     this.transactions?.observer.addTo(tally);
     this.compaction?.observer.addTo(tally);
+    this.amqp?.addTo(tally);
     return { hash: world.trace.hash, tally, violation, lines: world.trace.lines() };
   }
 
@@ -154,13 +160,14 @@ export class ClusterSimulation {
 
   /** The clients that go on after the faults, until they have processed all records. */
   get #finishers(): SimClient[] {
-    return [...this.groups.clients, ...(this.queues?.finishers ?? []), ...(this.transactions?.finishers ?? []), ...(this.compaction?.finishers ?? [])];
+    const others = [this.queues?.finishers, this.transactions?.finishers, this.compaction?.finishers, this.amqp?.clients];
+    return [...this.groups.clients, ...others.flatMap((clients) => clients ?? [])];
   }
 
   async #run(): Promise<void> {
     for (const broker of this.brokers) broker.start();
     for (const client of [this.operator.client, ...this.clients]) client.start();
-    if (!(await this.#until(() => this.operator.isReady))) throw this.#timeout("the cluster starts and the topics are created");
+    if (!(await this.#until(() => this.operator.isReady && this.amqp?.isReady !== false))) throw this.#timeout("the cluster starts and the topics are created");
     this.#faults.start();
     this.#changes?.client.start();
     await this.world.run(this.world.nowMs + this.plan.faultsMs);
@@ -187,6 +194,7 @@ export class ClusterSimulation {
     this.queues?.faultsEnded();
     this.transactions?.faultsEnded();
     this.compaction?.faultsEnded();
+    this.amqp?.faultsEnded();
     for (const client of clients) client.end();
     const isAnswered = await this.#until(() => clients.every(({ isDone }) => isDone));
     if (mustServe && !isAnswered && !mayHaveHalted(this.#managers())) throw this.#timeout("every request is answered or refused");
@@ -194,6 +202,7 @@ export class ClusterSimulation {
     if (this.queues !== undefined) await this.#settleQueues(this.queues, mustServe);
     if (this.transactions !== undefined) await this.#settleTransactions(this.transactions, mustServe);
     if (this.compaction !== undefined) await this.#settleCompaction(this.compaction, mustServe);
+    if (this.amqp !== undefined) await this.#settleAmqp(this.amqp, mustServe);
     for (const client of [...clients, ...this.#finishers]) client.crash();
     finalReads.start();
     const isRead = await this.#until(() => finalReads.isDone, mustServe || this.transactions === undefined ? SETTLE_MS : SETTLE_MS / 8);
@@ -204,7 +213,7 @@ export class ClusterSimulation {
     }
     if (!isRead) throw this.#timeout("every partition has a leader and can be read");
     // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in it.
-    if (this.queues === undefined && this.transactions === undefined && this.compaction === undefined)
+    if (this.queues === undefined && this.transactions === undefined && this.compaction === undefined && this.amqp === undefined)
       await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
     while (!(await this.#compareReplicas()));
   }
@@ -259,6 +268,25 @@ export class ClusterSimulation {
     if (!this.observer.isDeceived) compaction.observer.check();
     if (isSettled || !mustServe || mayHaveHalted(this.#managers())) return;
     throw this.#timeout(`compaction removes all replaced records, and readers reach the end (${compaction.unfinished().join(", ")})`);
+  }
+
+  /** Waits until every kind of AMQP client has succeeded again, then until the queues are empty and the brokers hold nothing of the clients. */
+  async #settleAmqp(amqp: AmqpClients, mustServe: boolean): Promise<void> {
+    let left: string[] = [];
+    const isNothingLeft = (find: () => string[]): Promise<boolean> => {
+      const isDone = (): boolean => {
+        left = find();
+        return left.length === 0;
+      };
+      return this.#until(isDone, mustServe ? SETTLE_MS : SETTLE_MS / 8);
+    };
+    const hasProgressed = await isNothingLeft(() => amqp.missingProgress());
+    const isDrained = hasProgressed && (await isNothingLeft(() => amqp.drain()));
+    if (this.observer.isDeceived) return;
+    checkAmqpSafety(amqp.history, { areClocksSteady: this.tally.faults["clock rate"] === undefined });
+    if (isDrained || !mustServe || mayHaveHalted(this.#managers())) return;
+    if (!hasProgressed) throw this.#timeout(`AMQP clients see new ${left.join(", ")}`);
+    throw findUnfinished(amqp.history) ?? this.#timeout(`AMQP clients leave nothing behind (${left.join("; ")})`);
   }
 
   /**
@@ -332,6 +360,7 @@ export class ClusterSimulation {
           // A group that expired would process its records again.
           keepsGroups: plan.transactions !== undefined || plan.compaction !== undefined,
           compactionMemoryBytes: plan.compaction?.memoryBytes,
+          listeners: plan.amqp === undefined ? [] : ["amqp"],
           observer,
           onDeath: (broker) => this.#faults.keeper.startSoon(broker),
           onEnd: (broker, reason) => this.#faults.keeper.ended(broker, reason),
@@ -341,10 +370,11 @@ export class ClusterSimulation {
 }
 
 function planOf(world: World, options: PlanOptions): Plan {
-  if (options.compaction === true) {
-    const random = world.random("compaction plan");
+  if (options.compaction === true || options.amqp === true) {
+    const [purpose, withClients] = options.amqp === true ? ["amqp plan", withAmqp] : ["compaction plan", withCompaction];
+    const random = world.random(purpose);
     const brokers = options.brokers ?? (random.oneIn(8) ? 4 + random.below(2) : 3);
-    return withCompaction(drawPlan(world.random("plan"), { ...options, pace: 1, brokers }), random);
+    return withClients(drawPlan(world.random("plan"), { ...options, pace: 1, brokers }), random);
   }
   if (options.queues !== true && options.transactions !== true) return drawPlan(world.random("plan"), options);
   // The timers of queue groups and transactions have no settings, so a slower pace would only add idle events.

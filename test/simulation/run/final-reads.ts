@@ -34,6 +34,8 @@ export class FinalReads {
     const { plan, compaction, recorder } = this.#simulation;
     // Retention also trims the added partitions of the compacted topic, which brings them into the history.
     for (const partition of compaction?.observer.ends.keys() ?? []) recorder.deleted(`${plan.compaction?.topic.name}/${partition}`);
+    // The same holds for the topics of AMQP queues, which have their own checks.
+    for (const { name } of plan.amqp?.queues ?? []) recorder.deleted(`${name}/0`);
     for (const [topic, partitions] of this.#topics) {
       for (let partition = 0; partition < partitions; partition++) {
         const name = `${topic}/${partition}`;

@@ -2,6 +2,7 @@ import { KIB, MIB } from "../../../src/base/limits.js";
 import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
 import type { TopicSettings } from "../../../src/client/index.js";
 import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import type { AmqpPlan } from "./amqp/amqp-plan.js";
 import type { CompactionPlan } from "./compaction/compaction-plan.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive, isDestructive } from "./fault-kinds.js";
 import { drawGroups, type GroupPlan } from "./group-plan.js";
@@ -82,6 +83,8 @@ export interface Plan {
   readonly operations?: OperationsPlan;
   /** Set only in a run with `PlanOptions.compaction`. */
   readonly compaction?: CompactionPlan;
+  /** Set only in a run with `PlanOptions.amqp`. */
+  readonly amqp?: AmqpPlan;
   /** The mean time between two faults of each kind. Kinds without a time do not happen. */
   readonly faultSeconds: FaultSeconds;
   /**
@@ -115,6 +118,8 @@ export interface PlanOptions {
   readonly operations?: boolean | undefined;
   /** Whether the clients use a compacted topic. */
   readonly compaction?: boolean | undefined;
+  /** Whether the clients speak AMQP. */
+  readonly amqp?: boolean | undefined;
 }
 
 /** Draws what happens in a run: the size of the cluster, its topics, clients and faults. */

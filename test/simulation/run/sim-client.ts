@@ -4,6 +4,7 @@ import type { StartMemberHost } from "../../../src/client/consume/member-message
 import type { ConnectOptions } from "../../../src/client/options/connect-options.js";
 import type { Quire } from "../../../src/client/quire.js";
 import type { ClientPorts } from "../../../src/client/shared/client-ports.js";
+import type { ByteSocket } from "../../../src/listener/socket-port.js";
 import { Machine } from "../../../src/testing/kernel/machine.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
@@ -17,19 +18,26 @@ export interface SimClientOptions {
   readonly connect?: Omit<ConnectOptions, "brokers">;
   /** Replaces the host of its memberships in consumer groups. */
   readonly startMemberHost?: (ports: MemberHostPorts, process: SimProcess) => StartMemberHost;
-  /** Uses the connected client. Called again after each restart of the process. */
-  readonly work: (life: ClientLife) => Promise<void>;
+  /** Uses the connected client. Called again after each restart of the process. A client of another protocol needs no `Quire`. */
+  readonly work: ((life: ClientLife) => Promise<void>) | { readonly withoutQuire: (life: SocketLife) => Promise<void> };
 }
 
 /** One process of a client. */
-export interface ClientLife {
-  readonly quire: Quire;
+interface ProcessLife {
   readonly process: SimProcess;
   /** The number of the process, from 1. */
   readonly number: number;
   /** False when the work should end or the process has died. */
   readonly isOn: () => boolean;
   pause(delayMs: number): Promise<void>;
+}
+
+export interface ClientLife extends ProcessLife {
+  readonly quire: Quire;
+}
+
+export interface SocketLife extends ProcessLife {
+  connectSocket(address: string): ByteSocket;
 }
 
 const RECONNECT_MS = 500;
@@ -77,7 +85,7 @@ export class SimClient {
   async #run(process: SimProcess, number: number): Promise<void> {
     const { network, brokers, connect = {}, work, startMemberHost } = this.#options;
     const { clock, random, hold } = process;
-    const { dial } = network.portsOf(process);
+    const { dial, connectSocket } = network.portsOf(process);
     const ports: ClientPorts = {
       clock,
       random,
@@ -88,7 +96,8 @@ export class SimClient {
     };
     const pause = (delayMs: number): Promise<void> => new Promise((resolve) => void clock.after(delayMs, resolve));
     const isOn = (): boolean => process.isAlive && !this.#isEnding;
-    while (isOn()) {
+    if (typeof work !== "function") await work.withoutQuire({ process, number, isOn, pause, connectSocket });
+    while (typeof work === "function" && isOn()) {
       const quire = await connectWith({ brokers, direct: isDirect(this.#options.world.seed), ...connect }, ports).catch(() => undefined);
       if (quire === undefined) await pause(RECONNECT_MS);
       else {

@@ -30,6 +30,8 @@ export interface Tally {
   /** The runs in the mode `within` in which a partition halted because its logs were in doubt. */
   halted: number;
   faults: Record<string, number>;
+  /** What AMQP clients have seen, such as confirms and redeliveries. */
+  amqp: Record<string, number>;
 }
 
 export const emptyTally = (): Tally => ({
@@ -56,9 +58,10 @@ export const emptyTally = (): Tally => ({
   elections: 0,
   halted: 0,
   faults: {},
+  amqp: {},
 });
 
 export function addTally(to: Tally, more: Tally): void {
-  for (const key of Object.keys(more) as (keyof Tally)[]) if (key !== "faults") to[key] += more[key];
-  for (const [kind, count] of Object.entries(more.faults)) to.faults[kind] = (to.faults[kind] ?? 0) + count;
+  for (const key of Object.keys(more) as (keyof Tally)[]) if (key !== "faults" && key !== "amqp") to[key] += more[key];
+  for (const key of ["faults", "amqp"] as const) for (const [kind, count] of Object.entries(more[key])) to[key][kind] = (to[key][kind] ?? 0) + count;
 }

@@ -76,6 +76,10 @@ class BrokerTemporaryQueues implements TemporaryQueues {
     this.#unwatch = [stored.watch(this.#own), ...(routing.relay === undefined ? [] : [view.watch(followView)])];
   }
 
+  get usedBytes(): number {
+    return this.#parts.budget.usedBytes;
+  }
+
   find(at: AmqpName): AmqpQueue | undefined {
     const key = keyOf(at);
     return this.#findHere({ key }) ?? this.#remote.find(at, key);

@@ -1,0 +1,24 @@
+import { type Mutant, mutantsOf } from "./mutant.js";
+
+const mutant = mutantsOf("amqp");
+
+export const amqpMutants: readonly Mutant[] = [
+  mutant("a message is confirmed when its first queue has it", ["protocols/amqp/channel/outbox.js", "open: routed.queues.length", "open: 1"]),
+  mutant("a new leader does not flag the messages that its predecessor may have sent", [
+    "broker/queues/consumers/send-horizon.js",
+    "Number(offset < (this.#doubtfulBefore[priority] ?? 0))",
+    "0",
+  ]),
+  mutant("a dead letter is finished although its target has not confirmed it", [
+    "broker/queues/message-limits/exchange-letters.js",
+    "refusals.get(position)",
+    "undefined",
+  ]),
+  mutant("a new controller grants a name before it knows the names of the other brokers", [
+    "routing/amqp/temporary/names/name-grants.js",
+    "collected.has(nodeId) ? [] : [nodeId]",
+    "[]",
+  ]),
+  mutant("the controller grants a name twice", ["routing/amqp/temporary/names/grant-table.js", "(this.#byName.get(key) ?? holder) !== holder", "false"]),
+  mutant("a closing channel keeps the memory of its transaction", ["protocols/amqp/channel/publishing.js", "this.#transaction?.discard();", ""]),
+];

@@ -1,0 +1,53 @@
+import type { QueueCounts } from "../../../../src/routing/amqp/amqp-queue.js";
+import type { AmqpRouting } from "../../../../src/routing/amqp/amqp-routing.js";
+import { ownSessionCall } from "../../../../src/routing/amqp/own-call.js";
+import { ignoreRefusal } from "../queues/sim-worker.js";
+import type { SimBroker } from "../sim-broker.js";
+
+const VHOST = "/";
+
+/** Looks into the brokers for everything that clients may have left behind. */
+export class Leftovers {
+  readonly #brokers: readonly SimBroker[];
+  readonly #queues: readonly string[];
+  readonly #counts = new Map<string, QueueCounts>();
+
+  constructor(brokers: readonly SimBroker[], queues: readonly string[]) {
+    this.#brokers = brokers;
+    this.#queues = queues;
+  }
+
+  /** Returns the stored queues whose last counts fail `isEmpty`. */
+  stored(isEmpty: (counts: QueueCounts) => boolean): string[] {
+    return this.#queues.flatMap((name) => {
+      const counts = this.#counts.get(name);
+      return counts !== undefined && isEmpty(counts) ? [] : [`${name}: ${JSON.stringify(counts) ?? "no answer"}`];
+    });
+  }
+
+  /** Forgets the counts, and asks for new ones. */
+  count(): void {
+    this.#counts.clear();
+    const { process, routing } = this.#brokers.find((broker) => broker.routing !== undefined) ?? {};
+    const count = async (name: string): Promise<void> => {
+      const counts = await routing?.amqp.topology.queue({ vhost: VHOST, name })?.count(ownSessionCall());
+      if (counts !== undefined) this.#counts.set(name, counts);
+    };
+    for (const name of this.#queues) process?.world.after(0, "count", () => void count(name).catch(ignoreRefusal), process);
+  }
+
+  inMemory(): string[] {
+    return this.#brokers.flatMap(({ nodeId, routing }) => (routing === undefined ? [] : heldBy(routing.amqp).map((what) => `broker ${nodeId} has ${what}`)));
+  }
+}
+
+function heldBy({ temporary, transactions }: AmqpRouting): string[] {
+  const held = {
+    "temporary queues": temporary.list(VHOST).length,
+    "temporary bindings": temporary.bindings(VHOST).length,
+    consumers: temporary.consumers.of(VHOST).length,
+    "bytes in temporary queues": temporary.usedBytes,
+    "bytes in transactions": transactions.usedBytes,
+  };
+  return Object.entries(held).flatMap(([what, count]) => (count === 0 ? [] : [`${count} ${what}`]));
+}
