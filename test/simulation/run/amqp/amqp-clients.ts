@@ -81,7 +81,7 @@ export class AmqpClients {
   /** Lets the consumers empty the queues and leave, one step with each call. Returns what is still there. */
   drain(): string[] {
     const unfinished = findUnfinished(this.history);
-    const isEmpty = unfinished === undefined && this.#leftovers.stored(({ ready, unacknowledged }) => ready + unacknowledged === 0).length === 0;
+    const isEmpty = this.#leftovers.stored(({ ready, unacknowledged }) => ready + unacknowledged === 0).length === 0;
     this.#phase = isEmpty ? "idle" : "draining";
     const stored = this.#leftovers.stored(({ ready, unacknowledged, consumers }) => ready + unacknowledged + consumers === 0);
     this.#leftovers.count();
