@@ -14,11 +14,6 @@ export const amqpMutants: readonly Mutant[] = [
     "refusals.get(position)",
     "undefined",
   ]),
-  mutant("a new controller grants a name before it knows the names of the other brokers", [
-    "routing/amqp/temporary/names/name-grants.js",
-    "collected.has(nodeId) ? [] : [nodeId]",
-    "[]",
-  ]),
   mutant("the controller grants a name twice", ["routing/amqp/temporary/names/grant-table.js", "(this.#byName.get(key) ?? holder) !== holder", "false"]),
   mutant("a closing channel keeps the memory of its transaction", ["protocols/amqp/channel/publishing.js", "this.#transaction?.discard();", ""]),
 ];

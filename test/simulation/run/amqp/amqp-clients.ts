@@ -1,3 +1,4 @@
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
 import { AmqpHistory } from "../../checkers/amqp/amqp-history.js";
 import { findUnfinished } from "../../checkers/amqp/check-amqp.js";
@@ -39,7 +40,8 @@ export class AmqpClients {
   /** The processes that have a connection. */
   readonly #sessions = new Set<object>();
   #failovers = 0;
-  #atEndOfFaults: Record<string, number> = {};
+  #kills = 0;
+  #atEndOfFaults: Record<string, number> | undefined;
 
   constructor(options: AmqpClientsOptions) {
     this.#options = options;
@@ -75,7 +77,7 @@ export class AmqpClients {
 
   /** Returns the things that have not happened since the faults. A run therefore cannot pass without them. */
   missingProgress(): string[] {
-    return Object.entries(this.#figures()).flatMap(([what, count]) => (count > (this.#atEndOfFaults[what] ?? 0) ? [] : [what]));
+    return Object.entries(this.#figures()).flatMap(([what, count]) => (count > (this.#atEndOfFaults?.[what] ?? 0) ? [] : [what]));
   }
 
   /** Lets the consumers empty the queues and leave, one step with each call. Returns what is still there. */
@@ -91,6 +93,16 @@ export class AmqpClients {
 
   addTo(tally: Tally): void {
     Object.assign(tally.amqp, this.#figures(), { "failovers under an open channel": this.#failovers });
+    if (this.#kills > 0) tally.faults["kill after a delivery"] = this.#kills;
+  }
+
+  /** Kills only while all brokers run, so that the queues mostly have a quorum. */
+  #aimAt({ process }: SimBroker, random: RandomStream): void {
+    const { world, plan, brokers } = this.#options;
+    if (plan.killOnceIn === undefined || this.#atEndOfFaults !== undefined || brokers.some(({ isRunning, isOff }) => !isRunning && !isOff)) return;
+    if (!random.oneIn(plan.killOnceIn)) return;
+    this.#kills += 1;
+    world.after(0, "fault", () => process?.die());
   }
 
   #figures(): Record<string, number> {
@@ -110,6 +122,7 @@ export class AmqpClients {
 
   #create(name: string, isWanted: () => boolean, use: Use): SimClient {
     const { world, network, brokers, plan } = this.#options;
+    const random = world.random(`client ${name}`);
     let names = 0;
     const shared = {
       world,
@@ -117,7 +130,8 @@ export class AmqpClients {
       plan,
       history: this.history,
       contacts: this.#contacts,
-      random: world.random(`client ${name}`),
+      random,
+      aimAt: (leader: SimBroker) => this.#aimAt(leader, random),
       phase: () => this.#phase,
       newName: () => `${name}-${++names}`,
       countFailover: () => void (this.#failovers += 1),

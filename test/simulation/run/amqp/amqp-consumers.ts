@@ -28,6 +28,7 @@ export async function consume(session: AmqpSession, context: AmqpContext, queue:
     deliveries.set(delivery, credit?.term);
     if (term !== undefined && newTerm !== undefined && newTerm > term) context.countFailover();
     term = newTerm ?? term;
+    if (!method.redelivered && leaderOf(session, queue)?.nodeId === session.broker.nodeId) context.aimAt(session.broker);
     reply(session, context, method);
     life.process.clock.after(random.between(0, handlingMsMax), () => {
       if (session.isClosing || !session.isOpen) return;
@@ -93,7 +94,9 @@ function reply(session: AmqpSession, { history }: AmqpContext, { content }: Rece
   session.client.publish(CHANNEL, "", { routingKey: replyTo, properties: { correlationId: messageId } });
 }
 
-function termOf({ broker: { routing } }: AmqpSession, topic: string): number | undefined {
+const termOf = (session: AmqpSession, queue: string): number | undefined => leaderOf(session, queue)?.term;
+
+function leaderOf({ broker: { routing } }: AmqpSession, topic: string) {
   const partition = routing?.view.partition({ topic, partition: 0 });
-  return partition && routing?.view.leader(partition.replicaSetId)?.term;
+  return partition && routing?.view.leader(partition.replicaSetId);
 }

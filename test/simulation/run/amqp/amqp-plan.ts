@@ -31,6 +31,8 @@ export interface AmqpPlan {
   readonly sessionMs: number;
   /** With the longer one, connections outlast the pauses of brokers. */
   readonly heartbeatSeconds: number;
+  /** One in this many first deliveries kills the leader that has sent it to its own client. The lease may not be committed then. */
+  readonly killOnceIn: number | undefined;
 }
 
 export interface PublisherPlan {
@@ -49,11 +51,12 @@ export function withAmqp(plan: Plan, random: RandomStream): Plan {
   const amqp: AmqpPlan = {
     queues: drawQueues(random),
     publishers: Array.from({ length: 2 }, () => {
-      const burst = random.pick([1, 3, 8]) ?? 1;
+      const burst = random.pick([1, 4, 8]) ?? 1;
       return { pauseMs: random.between(150, 400) * burst, burst, bytesMax: random.pick([50, 50, 5_000]) ?? 50 };
     }),
     sessionMs: random.pick([1_500, 4_000, 10_000]) ?? 1_500,
     heartbeatSeconds: random.pick([2, 10]) ?? 2,
+    killOnceIn: random.oneIn(2) ? 15 : undefined,
   };
   const producers = plan.producers.slice(0, 1).map((producer) => ({ ...producer, topic: plain.name, pauseMs: 1_000, recordsPerCall: 1, bytesMax: 100 }));
   const faultSeconds = { ...plan.faultSeconds, "leadership transfer": random.between(0.5, 3) };
@@ -74,8 +77,8 @@ function drawQueues(random: RandomStream): QueuePlan[] {
     queue(SHARED, ["a", "c", "t1"], { "x-queue-type": "quorum", "x-delivery-limit": 1 + random.below(3) }, ["delivery_limit"]),
     queue(SINGLE, ["a", "b", "t2"], { "x-single-active-consumer": true }),
     queue("expiring", ["c"], { "x-message-ttl": random.pick([20, 300, 2_000]) }, ["expired"]),
-    queue("short", ["b"], refusing(1 + random.below(8))),
+    queue("short", ["b"], refusing(1 + random.below(3))),
     queue(WORK, ["c"]),
-    { name: DEAD, keys: [], deathReasons: [], isOrdered: false, arguments: random.oneIn(2) ? refusing(2) : {} },
+    { name: DEAD, keys: [], deathReasons: [], isOrdered: false, arguments: random.oneIn(3) ? {} : refusing(1) },
   ];
 }

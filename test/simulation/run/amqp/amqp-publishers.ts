@@ -59,7 +59,7 @@ export async function transact(session: AmqpSession, context: AmqpContext): Prom
       Object.assign(got.delivery, { result: "ack", transaction });
       session.send("basic.ack", { deliveryTag: got.deliveryTag });
     }
-    if (random.oneIn(20)) break;
+    if (random.oneIn(8)) break;
     if (random.oneIn(5)) {
       await session.call("tx.rollback");
       if (got !== undefined) await session.call("basic.recover", { requeue: true });

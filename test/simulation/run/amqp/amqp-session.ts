@@ -28,6 +28,8 @@ export interface AmqpContext {
   newName(): string;
   /** Counts a delivery from a leader other than that of the channel's previous delivery. */
   countFailover(): void;
+  /** May kill a leader that has just sent a first delivery. */
+  aimAt(leader: SimBroker): void;
 }
 
 export const CHANNEL = 1;

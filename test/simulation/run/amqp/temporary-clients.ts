@@ -3,6 +3,7 @@ import { EXCHANGE, KEYS, LOCK, TRANSACTION_KEYS } from "./amqp-plan.js";
 import { type AmqpContext, AmqpSession, CHANNEL } from "./amqp-session.js";
 
 const POLL_MS = 100;
+const LOCK_ROUND_MS = 1_000;
 /** The type of the message that ends a subscription. */
 const LAST = "last";
 
@@ -42,7 +43,8 @@ export async function subscribe(session: AmqpSession, context: AmqpContext): Pro
 
 /** Takes the lock if it is free, and proves again and again that it still has it. */
 export async function holdLock(session: AmqpSession, { world, random, life, history }: AmqpContext): Promise<void> {
-  await life.pause(random.between(0, 1_000));
+  // Both clients ask at the same moment, so that neither broker knows of the other's queue yet.
+  await life.pause(LOCK_ROUND_MS - (world.nowMs % LOCK_ROUND_MS));
   await session.call("queue.declare", { queue: LOCK, exclusive: true });
   const hold: LockHold = { session: session.name, fromMs: world.nowMs, untilMs: world.nowMs };
   const probe = async (): Promise<void> => {
@@ -51,7 +53,11 @@ export async function holdLock(session: AmqpSession, { world, random, life, hist
     hold.untilMs = sentMs;
   };
   history.holds.push(hold);
-  for (; session.isWanted; await life.pause(random.between(0, 500))) await probe();
+  const isBrief = random.oneIn(2);
+  for (let probes = 0; session.isWanted && !(isBrief && probes === 3); probes++) {
+    await life.pause(random.between(0, 500));
+    await probe();
+  }
   if (random.oneIn(3)) await session.call("queue.delete", { queue: LOCK });
   else if (random.oneIn(2)) await session.close();
 }
