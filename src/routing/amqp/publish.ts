@@ -2,7 +2,7 @@
 import { amqpLimits } from "../../base/amqp/amqp-limits.js";
 import { onExchange } from "../../base/amqp/amqp-permissions.js";
 import { describeObject, exchangeNotFound, preconditionFailed } from "../../base/amqp/amqp-refusals.js";
-import { fieldOf } from "../../base/amqp/field-table.js";
+import { fieldOf, longField, withField } from "../../base/amqp/field-table.js";
 import type { AmqpMessage } from "../../base/amqp/message.js";
 import { delayMsOf } from "../../base/amqp/message-delay.js";
 import { withHiddenBlindCopies } from "../../base/amqp/routing-keys.js";
@@ -76,10 +76,13 @@ export class MessageRouter {
   }
 }
 
-export const copyFor = ({ message, delayed }: RoutedMessage, queue: AmqpQueue): Published => ({
-  message,
-  delayMs: delayed.has(queue) ? delayMsOf(message) : 0,
-});
+/** Like RabbitMQ's plugin, this negates `x-delay`, so that a message that is published again with its headers does not wait again. */
+export function copyFor({ message, delayed }: Pick<RoutedMessage, "message" | "delayed">, queue: AmqpQueue): Published {
+  const delayMs = delayed.has(queue) ? delayMsOf(message) : 0;
+  if (delayMs === 0) return { message, delayMs };
+  const headers = withField(message.properties.headers, "x-delay", delayMs < 2 ** 31 ? { type: "I", value: -delayMs } : longField(-delayMs));
+  return { message: { ...message, properties: { ...message.properties, headers } }, delayMs };
+}
 
 /** Publishes a single message, and charges the quotas. Returns whether it reached a queue. @throws QuireError as `MessageRouter.route`, or a queue's refusal */
 export async function publishMessage(topology: TopologyView, message: AmqpMessage, publisher: Publisher): Promise<boolean> {

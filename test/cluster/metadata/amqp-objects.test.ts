@@ -130,7 +130,7 @@ test("groups and the retention of streams follow the policies", () => {
   assert.deepEqual(seen(), [1, 3_600_000, 5 * MIB]);
   for (const name of ["high", "streams"]) state.apply({ kind: "delete-policy", ...at(name) });
   assert.deepEqual(seen(), [2, 0, 5 * MIB]);
-  assert.throws(() => checkPolicyPattern(policySpec("p", "^(?!amq)", {})), /not valid in RE2's syntax.*higher priority/);
+  assert.throws(() => checkPolicyPattern(policySpec("p", "a(?!mq)", {})), /not valid in RE2's syntax.*higher priority/);
 });
 
 test("the bytes of all objects are bounded, and a deletion makes room", () => {

@@ -1,6 +1,5 @@
 /** The query parameters that all lists take: `name` with `use_regex`, `sort`, `sort_reverse`, `columns`, `page` and `page_size`. */
-import { RE2JS } from "re2js";
-import { patternProblem } from "../../../cluster/metadata/amqp/policy-table.js";
+import { namePattern, patternProblem } from "../../../cluster/metadata/amqp/name-pattern.js";
 import { type Answer, badRequest, ok } from "./http-problem.js";
 import { type ApiRequest, wholeNumber } from "./route.js";
 
@@ -19,8 +18,7 @@ export async function nameFilterOf(request: ApiRequest, names: () => readonly st
   if (query.get("use_regex") !== "true") return (name) => name.toLowerCase().includes(lowerCase);
   const problem = patternProblem(wanted);
   if (problem !== undefined) throw badRequest(`the regular expression in name ${problem}`);
-  const pattern = RE2JS.compile(wanted, RE2JS.CASE_INSENSITIVE);
-  const matching = new Set<string>();
+  return namePattern(wanted, { ignoresCase: true });
   let steps = 0;
   for (const name of names()) {
     if (pattern.matcher(name).find()) matching.add(name);

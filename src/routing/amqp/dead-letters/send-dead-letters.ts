@@ -1,6 +1,5 @@
 import type { DeathReason } from "../../../base/amqp/death-reason.js";
 import type { AmqpMessage } from "../../../base/amqp/message.js";
-import { delayMsOf } from "../../../base/amqp/message-delay.js";
 import type { AmqpName, QueueRules } from "../../../base/amqp/topology.js";
 import { countdown, ownCall } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
@@ -62,7 +61,7 @@ function routeLetters({ amqp, time }: Routing, { vhost, name }: AmqpName, rules:
       if (letter.reached?.has(target) === true) continue;
       const own = copies.get(target) ?? [];
       copies.set(target, own);
-      own.push({ letter, position, message, delayMs: delayed.has(target) ? delayMsOf(message) : 0 });
+      own.push({ letter, position, ...copyFor({ message, delayed }, target) });
     }
   }
   return { copies, routed };

@@ -41,7 +41,7 @@ test("conflicts, refusals and what Quire lacks are listed alike in a dry run and
     policies: [
       { vhost, name: "tuned", pattern: "x", definition: { "max-length": 9 } },
       { vhost, name: "ha", pattern: "x", definition: { "ha-mode": "all" } },
-      { vhost, name: "ahead", pattern: "^(?!amq)", definition: { expires: 1 } },
+      { vhost, name: "ahead", pattern: "a(?!mq)", definition: { expires: 1 } },
     ],
     exchanges: [
       { vhost, name: "taken", type: "topic" },
