@@ -1,5 +1,7 @@
 /** Reads the JSON of RabbitMQ's definitions: checks its form, and fills in defaults. Unknown fields are ignored, because each release of RabbitMQ adds some. */
+
 import { QuireError } from "../errors.js";
+import { isJsonObject } from "../is-json-object.js";
 import { shown } from "../shown.js";
 import { sortedJson } from "./descriptions.js";
 import { tableOfJson } from "./table-json.js";
@@ -11,8 +13,6 @@ interface FieldType<Value> {
   readonly expected: string;
   read(value: unknown): Value | undefined;
 }
-
-const isObject = (value: unknown): value is Json => typeof value === "object" && value !== null && !Array.isArray(value);
 
 const text: FieldType<string> = { expected: "a text", read: (value) => (typeof value === "string" ? value : undefined) };
 /** RabbitMQ also accepts the words in quotes. */
@@ -26,7 +26,7 @@ const object: FieldType<Json> = {
   expected: "an object",
   read(value) {
     const json = Array.isArray(value) && value.every((pair) => Array.isArray(pair) && typeof pair[0] === "string") ? Object.fromEntries(value) : value;
-    if (!isObject(json)) return undefined;
+    if (!isJsonObject(json)) return undefined;
     // Refuses names that are too long, and nesting that would overflow the stack.
     tableOfJson(json);
     return json;
@@ -95,7 +95,7 @@ function refuse(message: string): never {
  * @throws QuireError INVALID_FIELD
  */
 export function readDefinitions(json: unknown, vhost?: string): DefinitionsFile {
-  if (!isObject(json) || LIST_NAMES.every((list) => json[list] === undefined)) {
+  if (!isJsonObject(json) || LIST_NAMES.every((list) => json[list] === undefined)) {
     refuse(`the definitions are not an object with lists such as "queues", "exchanges" or "users"; ${EXPORT}`);
   }
   const home = vhost ?? text.read(json["original_vhost_name"]);
@@ -125,7 +125,7 @@ function readList(list: ListName, given: unknown, vhost: string | undefined): Js
 }
 
 function readEntry(path: string, fields: Readonly<Record<string, FieldType<unknown>>>, item: unknown, vhost: string | undefined): Json {
-  if (!isObject(item)) refuse(`${path} is not an object`);
+  if (!isJsonObject(item)) refuse(`${path} is not an object`);
   const entry: Record<string, unknown> = {};
   for (const [field, { expected, read }] of Object.entries(fields)) {
     const value = field === "vhost" ? (item[field] ?? vhost) : item[field];

@@ -1,9 +1,8 @@
 /** Checks the declarations of exchanges and their bindings. */
 import { describeObject, preconditionFailed } from "./amqp-refusals.js";
 import { checkSameArguments, checkSameProperty, shownField, typeNameOf } from "./equivalence.js";
-import { type FieldTable, fieldOf } from "./field-table.js";
+import { type FieldTable, fieldOf, stringOf } from "./field-table.js";
 import { ALTERNATE_EXCHANGE } from "./policy-definition.js";
-import { stringOf } from "./queue-arguments.js";
 import { checkArgumentsSize } from "./queue-rules.js";
 import { EXCHANGE_TYPES, type ExchangeSpec, type ExchangeType } from "./topology.js";
 

@@ -1,5 +1,5 @@
 /** AMQP's tables, which hold headers and arguments. Each value keeps its type on the wire, so that a table is written as it was read. */
-import { bytesOf } from "./short-text.js";
+import { bytesOf, textOf } from "./short-text.js";
 
 /** The letters are those of RabbitMQ, which differ from the specification (https://www.rabbitmq.com/amqp-0-9-1-errata, section 3). */
 export type FieldValue =
@@ -32,6 +32,9 @@ export const withField = (table: FieldTable | undefined, name: string, value: Fi
 export const textField = (text: string): FieldValue => ({ type: "S", value: bytesOf(text) });
 
 export const longField = (value: number): FieldValue => ({ type: "l", value: BigInt(value) });
+
+/** Returns the text of a string, or undefined for another type. */
+export const stringOf = (field: FieldValue | undefined): string | undefined => (field?.type === "S" ? textOf(field.value) : undefined);
 
 /** Returns an integer of any width, or undefined for another type. */
 export function integerOf(field: FieldValue | undefined): number | undefined {

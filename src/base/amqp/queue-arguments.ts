@@ -1,7 +1,7 @@
 /** The arguments of queues that RabbitMQ knows, with its checks. A policy names the same settings without `x-`. Other arguments are stored and ignored. */
 import { amqpLimits } from "./amqp-limits.js";
 import { typeNameOf } from "./equivalence.js";
-import { type FieldValue, integerOf } from "./field-table.js";
+import { type FieldTable, type FieldValue, fieldOf, integerOf } from "./field-table.js";
 import { intervalMsOf } from "./interval.js";
 import { textOf } from "./short-text.js";
 import type { QueueRules } from "./topology.js";
@@ -19,8 +19,6 @@ interface QueueArgument {
 
 /** Ten years, as in RabbitMQ. */
 const EXPIRY_MS_MAX = 315_360_000_000;
-
-export const stringOf = (field: FieldValue | undefined): string | undefined => (field?.type === "S" ? textOf(field.value) : undefined);
 
 const unacceptable = (field: FieldValue): string => `{unacceptable_type,${typeNameOf(field)}}`;
 
@@ -65,3 +63,5 @@ export const QUEUE_ARGUMENTS: ReadonlyMap<string, QueueArgument> = new Map<strin
   ["x-quorum-initial-group-size", { check: integer(1), types: ["quorum"], isIgnored: true }],
   ["x-initial-cluster-size", { check: integer(1), types: ["stream"], isIgnored: true }],
 ]);
+
+export const consumerPriorityOf = (consumerArguments: FieldTable): number => integerOf(fieldOf(consumerArguments, "x-priority")) ?? 0;

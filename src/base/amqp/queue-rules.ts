@@ -2,9 +2,9 @@
 import { amqpLimits } from "./amqp-limits.js";
 import { describeObject, preconditionFailed, queueLocked } from "./amqp-refusals.js";
 import { checkSameArguments, checkSameProperty, shownField } from "./equivalence.js";
-import { type FieldTable, type FieldValue, fieldOf, integerOf } from "./field-table.js";
+import { type FieldTable, type FieldValue, fieldOf, integerOf, stringOf } from "./field-table.js";
 import { intervalMsOf } from "./interval.js";
-import { QUEUE_ARGUMENTS, stringOf } from "./queue-arguments.js";
+import { QUEUE_ARGUMENTS } from "./queue-arguments.js";
 import { tableBytes } from "./table-codec.js";
 import { tableOfJson } from "./table-json.js";
 import type { AmqpName, AmqpQueueSpec, PolicySpec, QueueRules } from "./topology.js";

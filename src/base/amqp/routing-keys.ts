@@ -1,7 +1,6 @@
 /** The routing keys of a message: its own, and those in the headers `CC` and `BCC`. */
-import { type FieldTable, fieldOf, withoutField } from "./field-table.js";
+import { type FieldTable, fieldOf, withoutField, stringOf } from "./field-table.js";
 import type { AmqpMessage } from "./message.js";
-import { stringOf } from "./queue-arguments.js";
 
 /** Returns the strings in an array of a table. */
 export function keysIn(table: FieldTable | undefined, name: string): string[] {

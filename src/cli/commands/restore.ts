@@ -25,7 +25,7 @@ export const restoreCommand = command({
     topic: { type: "string", array: true, requiresArg: true, describe: "Only these topics, without users, rules and quotas; * matches any text" },
     rename: { type: "string", array: true, requiresArg: true, describe: "OLD=NEW: restore a topic under another name" },
     replicas: { type: "number", requiresArg: true, describe: "At most this many replicas, for a smaller cluster" },
-    "no-groups": { type: "boolean", default: false, describe: "Leave out consumer groups, queue groups, schedules and the AMQP objects" },
+    "no-groups": { type: "boolean", default: false, describe: "Leave out consumer groups, queue groups, schedules and AMQP objects" },
     "no-access": { type: "boolean", default: false, describe: "Leave out users, rules and quotas" },
     // Scripts may use `--groups=false` and `--access=false`, the only forms that an earlier release accepted.
     groups: { type: "boolean", default: true, hidden: true },

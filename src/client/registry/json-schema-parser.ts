@@ -1,5 +1,7 @@
 /** Reads a JSON Schema into a graph of constraints, without annotations and without the differences between drafts. */
+
 import { QuireError } from "../../base/errors.js";
+import { isJsonObject } from "../../base/is-json-object.js";
 
 /** @internal */
 export class SchemaNode {
@@ -50,7 +52,6 @@ const TEXTS = words("pattern format contentEncoding contentMediaType");
 const TYPES = words("null boolean integer number string array object");
 const DEPTH_MAX = 200;
 
-const isObject = (value: unknown): value is JsonObject => typeof value === "object" && value !== null && !Array.isArray(value);
 const isTextList = (value: unknown): value is string[] => Array.isArray(value) && value.every((each) => typeof each === "string");
 
 function invalid(problem: string): never {
@@ -75,7 +76,7 @@ function checkDepth(value: unknown, depth: number): void {
 }
 
 function draftOf(document: unknown): Draft {
-  const uri = isObject(document) ? document["$schema"] : undefined;
+  const uri = isJsonObject(document) ? document["$schema"] : undefined;
   if (uri === undefined) return "2020-12";
   const found = typeof uri === "string" ? /^https?:\/\/json-schema\.org\/draft(?:-0([67])|\/(2019-09|2020-12))\/schema#?$/.exec(uri) : null;
   return found === null ? invalid(`has $schema ${JSON.stringify(uri)}; use draft 6, 7, 2019-09 or 2020-12`) : ((found[1] ?? found[2]) as Draft);
@@ -107,7 +108,7 @@ class Parser {
     if (known !== undefined) return known;
     const node = new SchemaNode(this.#nodes.size);
     if (source === false) node.keywords.type = [];
-    if (isObject(source)) this.#unfilled.push({ node, source, at });
+    if (isJsonObject(source)) this.#unfilled.push({ node, source, at });
     else if (typeof source !== "boolean") invalid(`has no schema at ${at}; use an object, true or false`);
     this.#nodes.set(source, node);
     return node;
@@ -140,7 +141,7 @@ class Parser {
     if (SCHEMA_LISTS.has(name))
       return (expect(Array.isArray(value), "a list of schemas") as unknown[]).map((each, index) => this.#node(each, `${at}/${index}`));
     if (SCHEMA_MAPS.has(name)) {
-      const entries = Object.entries(expect(isObject(value), "an object of schemas") as JsonObject);
+      const entries = Object.entries(expect(isJsonObject(value), "an object of schemas") as JsonObject);
       return new Map(entries.map(([key, each]) => [key, name === "dependencies" && isTextList(each) ? each : this.#node(each, `${at}/${key}`)]));
     }
     if (NUMBERS.has(name)) return expect(Number.isFinite(value), "a number");
@@ -187,7 +188,7 @@ class Parser {
   }
 
   #noteId(source: unknown): void {
-    if (source !== this.#document && isObject(source) && typeof source["$id"] === "string" && !source["$id"].startsWith("#")) this.#hasInnerId = true;
+    if (source !== this.#document && isJsonObject(source) && typeof source["$id"] === "string" && !source["$id"].startsWith("#")) this.#hasInnerId = true;
   }
 }
 

@@ -1,3 +1,4 @@
+import { isJsonObject } from "../../base/is-json-object.js";
 import { shortened, shown } from "../../base/shown.js";
 import { QuireError } from "../../client/index.js";
 
@@ -6,8 +7,6 @@ export function refuseField(field: string, value: unknown, remedy: string): neve
   const description = value === undefined ? `${field} is missing; ${remedy}` : `${field} is ${shown(value)}; ${remedy}`;
   throw new QuireError("INVALID_FIELD", description, { details: { field }, fields: [{ field, description }] });
 }
-
-const isObject = (value: unknown): value is Readonly<Record<string, unknown>> => typeof value === "object" && value !== null && !Array.isArray(value);
 
 /**
  * Reads the fields of a request. Unknown and invalid fields are refused with the name, the value and the remedy, because a misspelt field could otherwise
@@ -29,7 +28,7 @@ export class Fields {
 
   /** Reads an object of a JSON body. */
   static ofBody(body: unknown, known: readonly string[]): Fields {
-    return isObject(body) ? new Fields("", body, known, false) : refuseField("the body", body, "send a JSON object");
+    return isJsonObject(body) ? new Fields("", body, known, false) : refuseField("the body", body, "send a JSON object");
   }
 
   static ofQuery(query: URLSearchParams, known: readonly string[]): Fields {
@@ -73,7 +72,7 @@ export class Fields {
   }
 
   object(name: string, known: readonly string[]): Fields | undefined {
-    const value = this.#read(name, "use an object", (given) => (isObject(given) ? given : undefined));
+    const value = this.#read(name, "use an object", (given) => (isJsonObject(given) ? given : undefined));
     return value === undefined ? undefined : new Fields(`${this.#path}${name}.`, value, known, false);
   }
 
@@ -85,7 +84,7 @@ export class Fields {
   objects(name: string, lengthMax: number, known: readonly string[]): readonly Fields[] | undefined {
     return this.list(name, lengthMax)?.map((item, at) => {
       const path = `${this.#path}${name}[${at}]`;
-      return isObject(item) ? new Fields(`${path}.`, item, known, false) : refuseField(path, item, "use an object");
+      return isJsonObject(item) ? new Fields(`${path}.`, item, known, false) : refuseField(path, item, "use an object");
     });
   }
 

@@ -1,12 +1,14 @@
 /** Checks the messages of a publisher, and finds their queues. */
+
 import { amqpLimits } from "../../base/amqp/amqp-limits.js";
 import { onExchange } from "../../base/amqp/amqp-permissions.js";
 import { describeObject, exchangeNotFound, preconditionFailed } from "../../base/amqp/amqp-refusals.js";
 import { fieldOf, longField, withField } from "../../base/amqp/field-table.js";
 import type { AmqpMessage } from "../../base/amqp/message.js";
+import { messageBytes } from "../../base/amqp/message-bytes.js";
 import { delayMsOf } from "../../base/amqp/message-delay.js";
 import { withHiddenBlindCopies } from "../../base/amqp/routing-keys.js";
-import { decodedBytes, tableBytes } from "../../base/amqp/table-codec.js";
+import { decodedBytes } from "../../base/amqp/table-codec.js";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import type { Usage } from "../../security/quotas/meter.js";
@@ -95,10 +97,10 @@ export async function publishMessage(topology: TopologyView, message: AmqpMessag
 }
 
 /** A message counts once, however many queues it reaches. */
-export const usageOf = ({ body, properties: { headers = [] } }: AmqpMessage): Usage => ({
+export const usageOf = (message: AmqpMessage): Usage => ({
   requestsPerSecond: 1,
   recordsInPerSecond: 1,
-  bytesInPerSecond: body.length + tableBytes(headers),
+  bytesInPerSecond: messageBytes(message),
 });
 
 function checkProperties({ properties: { expiration, userId, headers } }: AmqpMessage, user: string): void {

@@ -1,6 +1,8 @@
 /** Downloads the public keys of an OpenID Connect provider (OpenID Connect Discovery 1.0, RFC 7517). */
+
 import type { JWK } from "jose";
 import { isLoopbackHost } from "../../base/address.js";
+import { isJsonObject } from "../../base/is-json-object.js";
 import { MIB } from "../../base/limits.js";
 
 const DOCUMENT_BYTES_MAX = MIB;
@@ -16,7 +18,7 @@ export interface KeySource {
 export async function fetchProviderKeys({ issuer, keysUrl }: KeySource, signal: AbortSignal): Promise<JWK[]> {
   const url = keysUrl || (await discoverKeysUrl(issuer, signal));
   const { keys } = await fetchJson(url, signal);
-  const isValid = Array.isArray(keys) && keys.length > 0 && keys.length <= KEYS_MAX && keys.every(isObject);
+  const isValid = Array.isArray(keys) && keys.length > 0 && keys.length <= KEYS_MAX && keys.every(isJsonObject);
   if (!isValid) throw new Error(`${url} does not list 1 to ${KEYS_MAX} keys`);
   return keys;
 }
@@ -43,8 +45,6 @@ async function fetchJson(url: string, signal: AbortSignal): Promise<Record<strin
   }
   if (response.status !== 200) throw new Error(`${url} has answered with status ${response.status}`);
   const document: unknown = JSON.parse(Buffer.concat(chunks).toString());
-  if (!isObject(document)) throw new Error(`${url} is not a JSON object`);
+  if (!isJsonObject(document)) throw new Error(`${url} is not a JSON object`);
   return document;
 }
-
-export const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null && !Array.isArray(value);

@@ -1,6 +1,6 @@
 import { isJwtName, JWT_PREFIX } from "../../base/access/access-names.js";
+import { isJsonObject } from "../../base/is-json-object.js";
 import { accessLimits } from "../../base/limits.js";
-import { isObject } from "./fetch-provider-keys.js";
 import { credentialsRefused, type Login } from "./login.js";
 
 export interface ClaimNames {
@@ -48,10 +48,10 @@ function rolesOf(claims: Claims, { rolesClaim, missingRoles }: ClaimNames): Pick
  */
 function isStoredElsewhere(claims: Claims, name: string): boolean {
   const references = claims["_claim_names"];
-  if (isObject(references) && Object.keys(references).some((each) => name === each || name.startsWith(`${each}.`))) return true;
+  if (isJsonObject(references) && Object.keys(references).some((each) => name === each || name.startsWith(`${each}.`))) return true;
   return name === "groups" && String(claims["hasgroups"]) === "true";
 }
 
 /** A name with dots, such as Keycloak's `realm_access.roles`, is a path unless the JWT has a claim with exactly this name. */
 const claimAt = (claims: Claims, name: string): unknown =>
-  Object.hasOwn(claims, name) ? claims[name] : name.split(".").reduce<unknown>((value, key) => (isObject(value) ? value[key] : undefined), claims);
+  Object.hasOwn(claims, name) ? claims[name] : name.split(".").reduce<unknown>((value, key) => (isJsonObject(value) ? value[key] : undefined), claims);

@@ -1,6 +1,7 @@
 /** A provider signs JWTs for many purposes with the same keys. Only access tokens and ID tokens for Quire may log in (RFC 8725, sections 3.9 to 3.12). */
+
 import type { JWTPayload, JWTVerifyResult } from "jose";
-import { isObject } from "./fetch-provider-keys.js";
+import { isJsonObject } from "../../base/is-json-object.js";
 import { credentialsRefused } from "./login.js";
 
 /** The values of the header `typ` that name no purpose, and that of access tokens (RFC 9068). The prefix and the case do not count (RFC 7515, section 4.1.9). */
@@ -15,7 +16,7 @@ export function checkPurpose({ protectedHeader: { typ = "JWT" }, payload }: JWTV
   const use = [payload["typ"], payload["token_use"]].find((each) => typeof each === "string" && OTHER_USES.test(each));
   if (use !== undefined) throw otherType(use);
   // Logout tokens and other security events (RFC 8417) need not state their type.
-  if (isObject(payload["events"])) throw credentialsRefused(`the JWT reports events, such as a logout; ${REMEDY}`);
+  if (isJsonObject(payload["events"])) throw credentialsRefused(`the JWT reports events, such as a logout; ${REMEDY}`);
   if (!audiencesOf(payload).includes(audience)) {
     throw credentialsRefused(`the claim ${isCognitoAccess(payload) ? "client_id" : "aud"} of the JWT is missing or wrong; it must contain jwt.audience`);
   }

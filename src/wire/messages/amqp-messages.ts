@@ -1,4 +1,5 @@
 /** The messages of amqp.proto, and their conversions for both sides. */
+
 import { amqpLimits } from "../../base/amqp/amqp-limits.js";
 import type { AmqpKind, AmqpObject, AmqpQueueDescription, AmqpSpecs } from "../../base/amqp/descriptions.js";
 import type { FieldTable } from "../../base/amqp/field-table.js";
@@ -6,6 +7,7 @@ import { encodeTable, readTable } from "../../base/amqp/table-codec.js";
 import { jsonOfTable, tableOfJson } from "../../base/amqp/table-json.js";
 import type { BindingSpec, ExchangeType, PolicySpec } from "../../base/amqp/topology.js";
 import { QuireError } from "../../base/errors.js";
+import { isJsonObject } from "../../base/is-json-object.js";
 import { shown } from "../../base/shown.js";
 import type { GeneratedMessage } from "./generated-message.js";
 import type { Init } from "./messages.js";
@@ -96,6 +98,6 @@ function parseObject(json: string, field: string): Record<string, unknown> {
   } catch (cause) {
     throw refusal(cause);
   }
-  if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) throw refusal();
-  return parsed as Record<string, unknown>;
+  if (!isJsonObject(parsed)) throw refusal();
+  return parsed;
 }

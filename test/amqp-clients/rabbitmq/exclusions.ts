@@ -1,6 +1,5 @@
 /** The operations that are not generated, each with its reason. Every other answer must be equal. */
-import { fieldOf } from "../../../src/base/amqp/field-table.js";
-import { stringOf } from "../../../src/base/amqp/queue-arguments.js";
+import { fieldOf, stringOf } from "../../../src/base/amqp/field-table.js";
 import { queueRulesOf } from "../../../src/base/amqp/queue-rules.js";
 import { keysIn } from "../../../src/base/amqp/routing-keys.js";
 import type { QueueRules } from "../../../src/base/amqp/topology.js";

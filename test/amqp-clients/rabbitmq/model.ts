@@ -1,5 +1,4 @@
-import { fieldOf } from "../../../src/base/amqp/field-table.js";
-import { stringOf } from "../../../src/base/amqp/queue-arguments.js";
+import { fieldOf, stringOf } from "../../../src/base/amqp/field-table.js";
 import type { Method } from "../../../src/protocols/amqp/codec/methods.js";
 import type { Received } from "../../support/amqp/raw-client.js";
 import { CHANNELS, connectionOf, type Names, type Operation } from "./operation.js";

@@ -1,11 +1,10 @@
 import { toQuireError } from "../../../base/errors.js";
 import type { Timer } from "../../../base/ports.js";
+import { DELAY_MS_MAX } from "../../../base/waiting.js";
 import type { DispatcherGroup } from "../dispatch/dispatcher-group.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 
 const RETRY_MS = 1_000;
-/** Node's timers overflow after 24 days. */
-const TIMER_MS_MAX = 86_400_000;
 
 /** Deletes a queue with `x-expires` that nobody has used for that time. The leader of partition 0 decides. A new leader begins the count again, so it is never early. */
 export class QueueExpiry {
@@ -52,7 +51,7 @@ export class QueueExpiry {
 
   #wait(delayMs: number): void {
     if (this.#expiresMs === undefined) return;
-    this.#timer ??= this.#partition.services.clock.after(Math.min(Math.ceil(delayMs), TIMER_MS_MAX), () => {
+    this.#timer ??= this.#partition.services.clock.after(Math.min(Math.ceil(delayMs), DELAY_MS_MAX), () => {
       this.#timer = undefined;
       this.#expire().catch((thrown: unknown) => {
         const { services, topic, isLed } = this.#partition;

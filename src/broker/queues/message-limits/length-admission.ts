@@ -1,8 +1,7 @@
 import { amqpLimits } from "../../../base/amqp/amqp-limits.js";
-import { fieldOf } from "../../../base/amqp/field-table.js";
+import { fieldOf, stringOf } from "../../../base/amqp/field-table.js";
 import { type MessageRecord, messageOfRecord } from "../../../base/amqp/message-record.js";
 import { overflowError } from "../../../base/amqp/overflow.js";
-import { stringOf } from "../../../base/amqp/queue-arguments.js";
 import type { ServedQueue } from "../../../base/amqp/topology.js";
 import { QuireError } from "../../../base/errors.js";
 import { Compression } from "../../../base/records/record-batch.js";

@@ -1,8 +1,9 @@
 /** Publishes and gets single messages, for scripts and for people who debug. */
+
 import { isUtf8 } from "node:buffer";
 import { amqpLimits } from "../../../base/amqp/amqp-limits.js";
 import type { MessageProperties } from "../../../base/amqp/message.js";
-import { tableBytes } from "../../../base/amqp/table-codec.js";
+import { messageBytes } from "../../../base/amqp/message-bytes.js";
 import { jsonOfTable, tableOfJson } from "../../../base/amqp/table-json.js";
 import type { QuireError } from "../../../base/errors.js";
 import type { Delivery } from "../../../routing/amqp/amqp-queue.js";
@@ -61,7 +62,7 @@ export const messageRoutes: Routes = {
         const got = await getter.get();
         if (got === undefined) break;
         const { message } = got.delivery;
-        bytes += message.body.length + tableBytes(message.properties.headers ?? []);
+        bytes += messageBytes(message);
         deliveries.push(got.delivery);
         messages.push({ message_count: got.remaining, ...deliveryJson(got.delivery, truncate, isBase64) });
       }

@@ -1,3 +1,4 @@
+import { isJsonObject } from "../../../base/is-json-object.js";
 import { badRequest, HttpProblem } from "./http-problem.js";
 
 const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = Buffer.from('"\\,[{');
@@ -12,8 +13,8 @@ export function readJson(body: Buffer, valuesMax: number): Record<string, unknow
     // The parser's message would quote the body, which may contain a password.
     throw badRequest("the body is not JSON");
   }
-  if (typeof json !== "object" || json === null || Array.isArray(json)) throw badRequest("the body is not a JSON object");
-  return json as Record<string, unknown>;
+  if (!isJsonObject(json)) throw badRequest("the body is not a JSON object");
+  return json;
 }
 
 /** A long text is cheap, but millions of values take seconds and gigabytes. */

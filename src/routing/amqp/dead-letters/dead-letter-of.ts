@@ -1,9 +1,8 @@
 /** Turns a message into its dead letter, with the headers of https://www.rabbitmq.com/docs/dlx. Pure. */
 import type { DeathReason } from "../../../base/amqp/death-reason.js";
-import { type Field, type FieldTable, type FieldValue, fieldOf, integerOf, longField, textField, withField } from "../../../base/amqp/field-table.js";
+import { type Field, type FieldTable, type FieldValue, fieldOf, integerOf, longField, stringOf, textField, withField } from "../../../base/amqp/field-table.js";
 import type { AmqpMessage } from "../../../base/amqp/message.js";
 import { copiesOf, keysIn } from "../../../base/amqp/routing-keys.js";
-import { textOf } from "../../../base/amqp/short-text.js";
 
 export interface Death {
   readonly queue: string;
@@ -75,7 +74,4 @@ function newEntry(message: AmqpMessage, { queue, reason, timeMs }: Death): Field
 
 const itemsOf = (field: FieldValue | undefined): readonly FieldValue[] => (field?.type === "A" ? field.value : []);
 
-function textIn(table: FieldTable, name: string): string | undefined {
-  const field = fieldOf(table, name);
-  return field?.type === "S" ? textOf(field.value) : undefined;
-}
+const textIn = (table: FieldTable, name: string): string | undefined => stringOf(fieldOf(table, name));

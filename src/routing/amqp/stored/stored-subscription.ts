@@ -1,6 +1,6 @@
 import { amqpLimits } from "../../../base/amqp/amqp-limits.js";
 import { amqpQueueNotFound, exclusiveConsumer } from "../../../base/amqp/amqp-refusals.js";
-import { fieldOf, integerOf } from "../../../base/amqp/field-table.js";
+import { consumerPriorityOf } from "../../../base/amqp/queue-arguments.js";
 import { type QuireError, toQuireError } from "../../../base/errors.js";
 import { onAbort } from "../../../base/on-abort.js";
 import type { SessionCall } from "../../../security/session-call.js";
@@ -26,7 +26,7 @@ export class StoredSubscription implements Subscription, WorkerUser {
   private constructor(queue: QueueLeaders, consumer: QueueConsumer, call: SessionCall) {
     this.#queue = queue;
     this.#consumer = consumer;
-    this.#priority = integerOf(fieldOf(consumer.arguments, "x-priority")) ?? 0;
+    this.#priority = consumerPriorityOf(consumer.arguments);
     this.#worker = new StoredWorker(queue, this, call);
     this.#surplus = new Surplus(consumer, this.#worker, queue.routing.clock);
   }

@@ -2,8 +2,7 @@
 import { SetsByKey } from "../../../base/algorithms/sets-by-key.js";
 import { comparableOf } from "../../../base/amqp/equivalence.js";
 import type { RoutingType } from "../../../base/amqp/exchange-rules.js";
-import { type FieldTable, fieldOf } from "../../../base/amqp/field-table.js";
-import { stringOf } from "../../../base/amqp/queue-arguments.js";
+import { type FieldTable, fieldOf, stringOf } from "../../../base/amqp/field-table.js";
 import type { StoredBinding } from "../../../cluster/amqp-info.js";
 import type { AmqpQueue } from "../amqp-queue.js";
 import { TopicTrie } from "./topic-trie.js";

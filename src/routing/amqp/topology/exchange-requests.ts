@@ -2,10 +2,9 @@
 import { onExchange, onQueue } from "../../../base/amqp/amqp-permissions.js";
 import { amqpQueueNotFound, describeObject, exchangeNotFound, preconditionFailed } from "../../../base/amqp/amqp-refusals.js";
 import { checkBindingArguments, checkExchangeSpec, checkSameExchange } from "../../../base/amqp/exchange-rules.js";
-import { fieldOf } from "../../../base/amqp/field-table.js";
+import { fieldOf, stringOf } from "../../../base/amqp/field-table.js";
 import { pack } from "../../../base/amqp/packed.js";
 import { ALTERNATE_EXCHANGE } from "../../../base/amqp/policy-definition.js";
-import { stringOf } from "../../../base/amqp/queue-arguments.js";
 import type { AmqpName, BindingSpec, ExchangeInfo, ExchangeSpec } from "../../../base/amqp/topology.js";
 import { QuireError } from "../../../base/errors.js";
 import type { AmqpQueue } from "../amqp-queue.js";

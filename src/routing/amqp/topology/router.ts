@@ -1,8 +1,7 @@
 import { routingTypeOf } from "../../../base/amqp/exchange-rules.js";
-import { fieldOf } from "../../../base/amqp/field-table.js";
+import { fieldOf, stringOf } from "../../../base/amqp/field-table.js";
 import type { AmqpMessage } from "../../../base/amqp/message.js";
 import { ALTERNATE_EXCHANGE } from "../../../base/amqp/policy-definition.js";
-import { stringOf } from "../../../base/amqp/queue-arguments.js";
 import { routingKeysOf } from "../../../base/amqp/routing-keys.js";
 import type { AmqpName, ExchangeInfo } from "../../../base/amqp/topology.js";
 import type { AmqpView } from "../../../cluster/amqp-info.js";

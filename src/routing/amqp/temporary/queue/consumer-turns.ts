@@ -1,5 +1,5 @@
 import { IndexedHeap } from "../../../../base/algorithms/indexed-heap.js";
-import { fieldOf, integerOf } from "../../../../base/amqp/field-table.js";
+import { consumerPriorityOf } from "../../../../base/amqp/queue-arguments.js";
 import type { QueueConsumer } from "../../amqp-queue.js";
 
 export interface Taker {
@@ -31,7 +31,7 @@ export class ConsumerTurns<Member extends Taker> {
   }
 
   add(member: Member): void {
-    this.#seats.set(member, { member, priority: integerOf(fieldOf(member.consumer.arguments, "x-priority")) ?? 0, turn: ++this.#turns, place: -1 });
+    this.#seats.set(member, { member, priority: consumerPriorityOf(member.consumer.arguments), turn: ++this.#turns, place: -1 });
   }
 
   /** Returns false if the consumer was already removed. */
