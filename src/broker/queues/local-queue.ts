@@ -97,8 +97,10 @@ export class LocalQueue implements DispatcherOwner {
     if (hasLeft) for (const { leases } of this.dispatchers.values()) leases.release(taker.workerId);
   }
 
+  /** In an AMQP queue, a renewal also ends the lingering of earlier results: it is how a consumer says that its client waits for them. */
   renew(workerId: string): void {
     this.renewals.renew(workerId, this.#services.clock.monotonicMs());
+    if (this.info.amqp !== undefined) for (const { partition } of this.dispatchers.values()) partition.writer.hurry();
     const taker = this.takerOf(workerId);
     if (taker !== undefined) this.offer(taker);
   }

@@ -93,6 +93,8 @@ export interface DeliverySource {
    * count is reported as `lost`.
    */
   settle(deliveries: readonly Delivery[], disposition: Disposition): Promise<void>;
+  /** Present if the queue is slow to answer results for which nobody waits. Says that somebody waits for the earlier ones. */
+  hurry?(): void;
   /** Present if a transaction can finish the deliveries. After its commit, the caller must still `settle` them with `ack`. */
   progressOf?(deliveries: readonly Delivery[]): readonly (JobsProgress & { readonly partition: number })[];
   /** Requeues the unsettled deliveries, and resolves when all results have reached the queue. Idempotent, and never rejects. The end of the call has the same effect. */

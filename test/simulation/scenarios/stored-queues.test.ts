@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { SimBroker } from "../run/sim-broker.js";
 import { numbers, Scenario, SECOND_MS } from "./scenario.js";
-import { call, ScenarioQueue } from "./stored-queue-support.js";
+import { call, type ScenarioConsumer, ScenarioQueue } from "./stored-queue-support.js";
 
 const SETTLED_MS = 300;
 
@@ -110,4 +111,30 @@ test("the single active consumer stays through a failover, and its successor beg
     assert.deepEqual([second.values, urgent.values], [[1, 2], []]);
     await second.settle("ack");
     await scenario.until(() => urgent.seen.length === 2);
+  }));
+
+test("an acknowledgement lingers at the leader only while nobody waits for it", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    const waits: Record<string, (consumer: ScenarioConsumer, broker: SimBroker, acknowledged: Promise<void>) => Promise<unknown>> = {
+      count: (_, broker) => queue.on(broker).count(call),
+      cancel: ({ subscription }) => subscription.cancel(),
+      close: ({ subscription }) => subscription.close(),
+      hurry: ({ subscription }, _, acknowledged) => Promise.all([subscription.hurry?.(), acknowledged]),
+      nobody: (_consumer, _broker, acknowledged) => acknowledged,
+    };
+    for (const broker of scenario.brokers) {
+      for (const [name, wait] of Object.entries(waits)) {
+        const consumer = await queue.consume(broker);
+        // Two batches make the partition busy, so steps linger for 150 ms.
+        for (const value of [0, 1]) await queue.publish([value], { through: broker });
+        while (consumer.seen.length < 2) await scenario.sleep(1);
+        const startMs = scenario.nowMs;
+        await wait(consumer, broker, consumer.settle("ack"));
+        const tookMs = scenario.nowMs - startMs;
+        assert.equal(tookMs > 75, name === "nobody", `${name} through broker ${broker.nodeId} took ${tookMs} ms`);
+        await consumer.subscription.close();
+        await scenario.sleep(SETTLED_MS);
+      }
+    }
   }));

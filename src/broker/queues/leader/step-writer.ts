@@ -59,7 +59,12 @@ export class StepWriter {
 
   /** Proposes the step at the end of this turn of the event loop. `done` may be called while an entry is applied. */
   add(step: QueueStep, done?: StepOutcome): void {
-    if (!this.#push(step, done) || this.#isScheduled) return;
+    if (this.#push(step, done)) this.hurry();
+  }
+
+  /** Proposes the lingering steps at the end of this turn of the event loop. */
+  hurry(): void {
+    if (this.#pending.length === 0 || this.#isScheduled) return;
     this.#isScheduled = true;
     this.#clock.soon(() => {
       this.#isScheduled = false;

@@ -8,6 +8,9 @@ import type { SessionCall } from "../../../security/session-call.js";
 import type { Content, ContentMethod, Method, MethodKind } from "../codec/methods.js";
 import type { UnconfirmedMemory } from "../connection/unconfirmed-memory.js";
 
+/** The earlier changes for which a method waits. A get skips acknowledgements: they add no message, and each would cost it a further commit. */
+export type Barrier = "all" | "skipsAcks";
+
 export interface ChannelConnection {
   /** Unique in the cluster. */
   readonly id: string;
@@ -69,7 +72,7 @@ export interface ChannelPort {
    */
   hold(until: Promise<unknown>, blockedReason?: string): void;
   /** The barrier before a count, get, purge, declaration or deletion: `settled` of all parts. */
-  settled(): Promise<void> | undefined;
+  settled(barrier?: Barrier): Promise<void> | undefined;
 }
 
 /** A promise pauses the channel, so that its methods run in order. A throw or a rejection has the effect of `fail`. */
@@ -81,7 +84,7 @@ export interface ChannelPart {
   /** Called when `isCongested` has become false. */
   drained?(): void;
   /** Undefined if the earlier publishes and settlements have reached their queues. Includes those that wait for `flush`. Never rejects. */
-  settled?(): Promise<void> | undefined;
+  settled?(barrier: Barrier): Promise<void> | undefined;
   /** Called once, when no handler runs, and no method follows. `channel.close-ok` and `connection.close-ok` wait for it. Never rejects. */
   close?(): Promise<void> | undefined;
 }

@@ -12,7 +12,7 @@ import type { Holds } from "../connection/holds.js";
 import type { InputMemory } from "../connection/input-memory.js";
 import type { Output } from "../connection/output.js";
 import { AmqpException, closeFieldsOf, REPLY_CODES, replyOf } from "../reply-codes.js";
-import type { ChannelConnection, ChannelPart, ChannelParts, ChannelPort, Handled } from "./channel-port.js";
+import type { Barrier, ChannelConnection, ChannelPart, ChannelParts, ChannelPort, Handled } from "./channel-port.js";
 import { type Command, CommandQueue, runningBytesOf } from "./command-queue.js";
 import { ContentAssembler, type Publish } from "./content-assembler.js";
 import { handleMethod, isRequest, isSettlement } from "./handle-method.js";
@@ -118,8 +118,8 @@ export class Channel implements ChannelPort {
     this.#host.holds.add(until, blockedReason);
   }
 
-  settled(): Promise<void> | undefined {
-    const waits = this.#parts.flatMap((part) => part.settled?.() ?? []);
+  settled(barrier: Barrier = "all"): Promise<void> | undefined {
+    const waits = this.#parts.flatMap((part) => part.settled?.(barrier) ?? []);
     return waits.length <= 1 ? waits[0] : Promise.all(waits).then(() => {});
   }
 

@@ -6,7 +6,7 @@ import type { AmqpQueue } from "../../../routing/amqp/amqp-queue.js";
 import { REPLY_TO, type ReplyAddress } from "../../../routing/amqp/temporary/temporary-port.js";
 import type { Method } from "../codec/methods.js";
 import { AmqpException } from "../reply-codes.js";
-import type { ChannelPort, ConsumingMethod, ConsumingPart, Handled, TakenSettlements } from "./channel-port.js";
+import type { Barrier, ChannelPort, ConsumingMethod, ConsumingPart, Handled, TakenSettlements } from "./channel-port.js";
 import { Consumer, type ConsumerHost } from "./consuming/consumer.js";
 import { Deliveries } from "./consuming/deliveries.js";
 import { Getters } from "./consuming/getters.js";
@@ -106,9 +106,9 @@ export class Consuming implements ConsumingPart {
     this.#endTurn();
   }
 
-  settled(): Promise<void> | undefined {
-    this.#deliveries.written();
-    return this.#deliveries.settlements.settled();
+  settled(barrier: Barrier = "all"): Promise<void> | undefined {
+    if (barrier === "all") this.#deliveries.written();
+    return this.#deliveries.settlements.settled(barrier);
   }
 
   close(): Promise<void> | undefined {
@@ -197,7 +197,7 @@ export class Consuming implements ConsumingPart {
 
   async #useQueue({ kind, queue }: Method<"basic.consume" | "basic.get">): Promise<AmqpQueue> {
     const port = this.#port;
-    await port.settled();
+    await port.settled(kind === "basic.get" ? "skipsAcks" : "all");
     return port.routing.amqp.topology.useQueue(queueNamed(port, queue), "read", port.request(kind));
   }
 

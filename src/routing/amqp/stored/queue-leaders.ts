@@ -15,6 +15,11 @@ const ATTEMPT_MS = amqpLimits.getWaitMs + 1_000;
 
 type Request<Kind extends keyof AmqpRequests> = Parameters<AmqpRequests[Kind]>[0] & { readonly kind: Kind };
 
+interface Change {
+  readonly addsReady: boolean;
+  readonly source: { hurry(): void } | undefined;
+}
+
 /** Whether the error means that the queue is deleted. */
 export const isGone = ({ reason }: QuireError): boolean => reason === "GROUP_NOT_FOUND" || reason === "TOPIC_NOT_FOUND" || reason === "QUEUE_NOT_FOUND";
 
@@ -24,8 +29,8 @@ export class QueueLeaders {
   readonly current: () => StoredQueueInfo | undefined;
   /** Describes the queue after its deletion. */
   readonly #first: StoredQueueInfo;
-  /** The changes that are under way, each with whether it can add a ready message. Absent while there are none, to keep an idle queue small. */
-  #changes: Map<Promise<unknown>, boolean> | undefined;
+  /** The changes that are under way. Absent while there are none, to keep an idle queue small. */
+  #changes: Map<Promise<unknown>, Change> | undefined;
 
   constructor(routing: Routing, current: () => StoredQueueInfo | undefined, first: StoredQueueInfo) {
     this.routing = routing;
@@ -51,9 +56,9 @@ export class QueueLeaders {
   }
 
   /** Notes a publish or a settlement, whose promise never rejects. */
-  track<Result>(change: Promise<Result>, addsReady: boolean): Promise<Result> {
+  track<Result>(change: Promise<Result>, addsReady: boolean, source?: Change["source"]): Promise<Result> {
     this.#changes ??= new Map();
-    const changes = this.#changes.set(change, addsReady);
+    const changes = this.#changes.set(change, { addsReady, source });
     void change.then(() => {
       if (changes.delete(change) && changes.size === 0) this.#changes = undefined;
     });
@@ -62,7 +67,10 @@ export class QueueLeaders {
 
   /** Waits for the changes that are under way. A get need not wait for acknowledgements, which the leader commits lazily. */
   async earlier(which: "all" | "addingReady"): Promise<void> {
-    if (this.#changes !== undefined) await Promise.all([...this.#changes].flatMap(([change, addsReady]) => (addsReady || which === "all" ? [change] : [])));
+    if (this.#changes === undefined) return;
+    const awaited = [...this.#changes].filter(([, { addsReady }]) => addsReady || which === "all");
+    for (const [, { addsReady, source }] of awaited) if (!addsReady) source?.hurry();
+    await Promise.all(awaited.map(([change]) => change));
   }
 
   askAll<Kind extends keyof AmqpRequests>(request: Request<Kind>, signal: AbortSignal, waitMs?: number): Promise<PartitionAnswer<Kind>[]> {

@@ -47,6 +47,10 @@ export class StoredGetter implements Getter, WorkerUser {
     return this.#worker?.settle(deliveries, disposition) ?? Promise.resolve();
   }
 
+  hurry(): void {
+    this.#worker?.hurry();
+  }
+
   progressOf(deliveries: readonly Delivery[]): ReturnType<StoredWorker["progressOf"]> {
     return this.#worker?.progressOf(deliveries) ?? [];
   }

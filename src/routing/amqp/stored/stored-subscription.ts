@@ -63,6 +63,10 @@ export class StoredSubscription implements Subscription, WorkerUser {
     return this.#worker.settle(deliveries, disposition);
   }
 
+  hurry(): void {
+    this.#worker.hurry();
+  }
+
   progressOf(deliveries: readonly Delivery[]): ReturnType<StoredWorker["progressOf"]> {
     return this.#worker.progressOf(deliveries);
   }
@@ -70,7 +74,7 @@ export class StoredSubscription implements Subscription, WorkerUser {
   /** The messages that are on their way return before the consumer leaves, so that a successor gets them in order. */
   async cancel(): Promise<void> {
     this.#endDeliveries();
-    this.#left ??= this.#worker.work.until("quiet", amqpLimits.leaveWaitMs).then(() => this.#leave());
+    this.#left ??= this.#worker.quiet().then(() => this.#leave());
     await this.#left;
     if (this.#worker.holdsNothing) void this.close();
   }

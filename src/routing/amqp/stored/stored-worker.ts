@@ -116,11 +116,23 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
       sent: this.#queue.track(
         Promise.resolve().then(() => this.#flush(disposition)),
         disposition === "requeue" || disposition === "release",
+        this,
       ),
     };
     this.#unsent.set(disposition, unsent);
     byLease(deliveries, unsent.offsets);
     return unsent.sent;
+  }
+
+  /** A leader lets acknowledgements linger for up to 150 ms, or until a renewal follows them. */
+  hurry(): void {
+    this.work.renew();
+  }
+
+  /** Resolves when no message is on its way, and the queue has all results. */
+  quiet(): Promise<void> {
+    this.hurry();
+    return this.work.until("quiet", amqpLimits.leaveWaitMs);
   }
 
   progressOf(deliveries: readonly Delivery[]): ReturnType<NonNullable<DeliverySource["progressOf"]>> {
@@ -139,7 +151,7 @@ export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
     await Promise.resolve();
     const requeued = Promise.all(this.#held.all.map((lease) => this.#send(lease, this.#held.remove(lease, [...lease.offsets]), "retry")));
     void this.#queue.track(requeued, true);
-    await this.work.until("quiet", amqpLimits.leaveWaitMs);
+    await this.quiet();
   }
 
   /** The worker must hold nothing, because its remaining jobs would count as never delivered. */

@@ -2,7 +2,7 @@ import { amqpLimits } from "../../../../src/base/amqp/amqp-limits.js";
 import type { AmqpMessage } from "../../../../src/base/amqp/message.js";
 import type { QueueRules } from "../../../../src/base/amqp/topology.js";
 import type { QuireError } from "../../../../src/base/errors.js";
-import type { ChannelPort, ConsumingMethod } from "../../../../src/protocols/amqp/channel/channel-port.js";
+import type { Barrier, ChannelPort, ConsumingMethod } from "../../../../src/protocols/amqp/channel/channel-port.js";
 import { Consuming } from "../../../../src/protocols/amqp/channel/consuming.js";
 import type { ContentMethod, Method } from "../../../../src/protocols/amqp/codec/methods.js";
 import { replyOf } from "../../../../src/protocols/amqp/reply-codes.js";
@@ -28,6 +28,7 @@ export class FakeQueue {
   isDistant = false;
   /** Delays the results of settlements. */
   settling = Promise.resolve();
+  isHurried = false;
 
   constructor(name: string) {
     this.spec = { vhost: "/", name };
@@ -61,6 +62,9 @@ export class FakeQueue {
       settle: (deliveries, disposition) => {
         this.calls.push(`${disposition} ${bodies(deliveries)}`);
         return this.settling;
+      },
+      hurry: () => {
+        this.isHurried = true;
       },
       close: async () => void this.calls.push("close"),
     };
@@ -98,7 +102,7 @@ export function openChannel({ capabilities = ["consumer_cancel_notify"], clientP
     },
     request: () => ({ call }),
     consumerCall: () => call,
-    settled: () => consuming.settled(),
+    settled: (barrier?: Barrier) => consuming.settled(barrier),
     send: ({ kind }: Method) => sent.push(kind.slice("basic.".length)),
     sendContent: (method: ContentMethod, { body }: AmqpMessage) => sent.push(`${"deliveryTag" in method && method.deliveryTag}:${body}`),
     fail: (error: unknown) => (client.failure ||= replyOf(error).replyText),

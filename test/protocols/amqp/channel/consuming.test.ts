@@ -37,6 +37,21 @@ test("a requeued message is back in its queue before its credit is", async () =>
   assert.equal(await received(), "2:a2");
 });
 
+test("a get waits for earlier requeues but not for acknowledgements, and other methods hurry those", async () => {
+  const { a, run, received, consuming } = openChannel();
+  let finish = (): void => {};
+  a.fill(4).settling = new Promise((resolve) => (finish = resolve));
+  assert.equal(await run(get("a"), ack(1), get("a", true), get("a")), "1:a1 2:a2 3:a3");
+  assert.equal(a.isHurried, false);
+  void consuming.settled();
+  assert.equal(a.isHurried, true);
+
+  const got = run(nack(3, true), get("a"));
+  assert.equal(await received(), "");
+  finish();
+  assert.equal(await got, "4:a4");
+});
+
 test("wrong requests get the replies of RabbitMQ", async () => {
   const cases: [RegExp, ...ConsumingMethod[]][] = [
     [/^PRECONDITION_FAILED - unknown delivery tag 1$/, get("a"), ack(1), ack(1)],

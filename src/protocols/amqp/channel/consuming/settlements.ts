@@ -1,4 +1,5 @@
 import type { AmqpQueue, Delivery, DeliverySource, Disposition } from "../../../../routing/amqp/amqp-queue.js";
+import type { Barrier } from "../channel-port.js";
 
 /** A consumer or a getter, with the deliveries that the channel holds from it. */
 export interface Origin {
@@ -18,7 +19,8 @@ interface Run {
 /** Passes the results of a channel to their sources, in one call for each source and run of equal results. */
 export class Settlements {
   readonly #waiting = new Map<Origin, Run[]>();
-  readonly #inFlight = new Set<Promise<void>>();
+  /** Acknowledgements have their source here, because it may let them linger. */
+  readonly #inFlight = new Map<Promise<void>, DeliverySource | undefined>();
 
   add(origin: Origin, delivery: Delivery, disposition: Disposition): void {
     const runs = this.#waiting.get(origin);
@@ -36,20 +38,22 @@ export class Settlements {
         const free = (): void => origin.freed(deliveries.length);
         // A returned message must be back in its place before its credit is, or the next message would overtake it.
         const returns = disposition === "requeue" || disposition === "release";
-        this.track(returns ? settled.then(free) : settled);
+        this.track(returns ? settled.then(free) : settled, disposition === "ack" ? origin.source : undefined);
         if (!returns) free();
       }
     }
   }
 
   /** Makes `settled` wait for further work, which must not reject. */
-  track(work: Promise<void>): void {
+  track(work: Promise<void>, acknowledging?: DeliverySource): void {
     const tracked = work.then(() => void this.#inFlight.delete(tracked));
-    this.#inFlight.add(tracked);
+    this.#inFlight.set(tracked, acknowledging);
   }
 
-  settled(): Promise<void> | undefined {
+  settled(barrier: Barrier = "all"): Promise<void> | undefined {
     this.flush();
-    return this.#inFlight.size === 0 ? undefined : Promise.all(this.#inFlight).then(() => undefined);
+    const awaited = [...this.#inFlight].filter(([, acknowledging]) => barrier === "all" || acknowledging === undefined);
+    for (const [, acknowledging] of awaited) acknowledging?.hurry?.();
+    return awaited.length === 0 ? undefined : Promise.all(awaited.map(([work]) => work)).then(() => undefined);
   }
 }
