@@ -4,6 +4,7 @@ import { majority } from "../../base/topics/quorum-settings.js";
 import type { AmqpAdmin } from "../amqp-info.js";
 import { checkPolicyPattern } from "../metadata/amqp/policy-table.js";
 import type { NewTopic } from "../metadata/amqp/queue-storage.js";
+import { commitAnnouncer } from "./commit-announcer.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
 import { candidatesFor, defaultReplicas, place } from "./placement.js";
@@ -13,16 +14,20 @@ type Options = Pick<ControllerOptions, "view" | "topicDefaults" | "clock" | "ran
 export function amqpAdmin(leader: MetadataLeader, options: Options): AmqpAdmin {
   const { view } = options;
   let rotation = 0;
+  const announceCommit = commitAnnouncer(leader, options.clock);
   return {
-    changeAmqp: (command) =>
-      leader.confirmRefusals(() => {
+    async changeAmqp(command) {
+      const outcome = await leader.confirmRefusals(() => {
         if (view.featureLevel < AMQP_LEVEL) throw amqpNotEnabled(view.featureLevel);
         // A pattern that does not compile would stop every broker that applies the command.
         if (command.kind === "set-policy") checkPolicyPattern(command.policy);
         if (command.kind !== "declare-amqp-queue") return leader.propose(command);
         const { topic } = command;
         return leader.propose({ ...command, topic: "mayNameTopic" in topic ? { ...topic, ...newTopic(options, rotation++) } : topic });
-      }),
+      });
+      announceCommit();
+      return outcome;
+    },
     async newestAmqpVersion() {
       await leader.check().readIndex();
       return view.amqp.version;

@@ -164,3 +164,12 @@ test("each request needs its permissions, and reserved names are refused", () =>
     await assert.rejects(one.deleteExchange(at("amq.topic"), ALWAYS, by), /deletion of system exchange/);
     await assert.rejects(one.bind(toQueue("", "payments"), by), /default exchange/);
   }));
+
+test("a declaration does not wait for the controller's next heartbeat", () =>
+  Scenario.run(async (scenario) => {
+    const { one } = rolesOf(scenario);
+    await one.declareExchange(exchangeSpec("first"), by);
+    const startMs = scenario.nowMs;
+    for (const number of numbers(20)) await one.declareExchange(exchangeSpec(`exchange-${number}`), by);
+    assert.ok(scenario.nowMs - startMs < 20 * 20, `20 declarations took ${scenario.nowMs - startMs} ms`);
+  }));
