@@ -66,9 +66,10 @@ export class Transaction {
   }
 
   /** A small message keeps the whole buffer in which it arrived. At the commit, each queue gets a copy of the body. */
-  #reserve({ body, properties }: AmqpMessage, copies: number): void {
+  #reserve({ body, properties, copies: keys }: AmqpMessage, copies: number): void {
     const kept = body.buffer === this.#lastBuffer ? 0 : body.buffer.byteLength - body.length;
-    const bytes = kept + decodedBytes(properties.headers) + copies * (body.length + OBJECT_BYTES + tableBytes(properties.headers ?? []));
+    const tables = keys === undefined ? (properties.headers ?? []) : [...(properties.headers ?? []), ...keys];
+    const bytes = kept + decodedBytes(tables) + copies * (body.length + OBJECT_BYTES + tableBytes(tables));
     const limit = amqpLimits.transactionBytes;
     if (this.#bytes + bytes > limit)
       throw preconditionFailed(`the transaction would hold ${this.#bytes + bytes} bytes; the limit is ${limit}: commit more often`);

@@ -21,10 +21,10 @@ export class UnconfirmedMemory {
   }
 
   /** Returns the bytes to pass to `remove`. */
-  add({ message: { body, properties }, queues }: RoutedMessage): number {
+  add({ message: { body, properties, copies }, queues }: RoutedMessage): number {
     const isCounted = this.#counted.has(body.buffer);
     if (!isCounted) this.#counted.add(body.buffer);
-    const bytes = (isCounted ? 0 : body.buffer.byteLength) + decodedBytes(properties.headers) + queues.length * COPY_BYTES;
+    const bytes = (isCounted ? 0 : body.buffer.byteLength) + decodedBytes(properties.headers) + decodedBytes(copies) + queues.length * COPY_BYTES;
     this.#bytes += bytes;
     if (this.#bytes > amqpLimits.unconfirmedBytes && this.#release === undefined) this.#hold(new Promise((resolve) => (this.#release = resolve)));
     return bytes;
