@@ -44,10 +44,13 @@ test("a request with two faults gets the reply code that RabbitMQ checks first",
   const client = await cluster().raw(1);
   client.publish(1, "", { exchange: uniqueName("missing"), properties: { expiration: "soon" } });
   assert.equal((await client.next(1, "channel.close")).replyCode, 404);
-  const queue = await declare(await plainChannel(2), { exclusive: true });
+  const owner = await plainChannel(2);
+  const queue = await declare(owner, { exclusive: true });
   await assert.rejects((await plainChannel(1)).bindQueue(queue, "amq.headers", "", { "x-match": "some" }), { code: 406 });
   await assert.rejects((await plainChannel(1)).bindQueue(queue, "amq.headers", ""), { code: 405 });
-  await assert.rejects((await plainChannel(1)).unbindQueue(queue, "amq.headers", ""), { code: 405 });
+  await (await plainChannel(1)).unbindQueue(queue, "amq.direct", queue);
+  await owner.bindQueue(queue, "amq.direct", queue);
+  await assert.rejects((await plainChannel(1)).unbindQueue(queue, "amq.direct", queue), { code: 405 });
 });
 
 test("an unroutable mandatory message is returned before its confirm, and another one is only confirmed", async () => {

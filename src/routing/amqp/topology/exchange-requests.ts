@@ -74,6 +74,8 @@ export async function bind(known: KnownTopology, binding: BindingSpec, by: Topol
 export async function unbind(known: KnownTopology, binding: BindingSpec, by: TopologyCall): Promise<void> {
   const { exchange, queue } = await endsOf(known, binding, by);
   if (exchange !== undefined && queue?.kind === "temporary") {
+    const isLocked = queue.ownerConnection !== undefined && queue.ownerConnection !== by.connection?.id;
+    if (isLocked && !known.router.hasBinding(exchange, binding)) return;
     checkOwner(queue, by);
     return await known.temporary.unbind(queue, temporaryBinding(exchange, binding), by.call).catch((thrown: unknown) => {
       if (!(thrown instanceof QuireError && thrown.reason === "QUEUE_NOT_FOUND")) throw thrown;

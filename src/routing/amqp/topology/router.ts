@@ -1,9 +1,10 @@
+import { bindingKey } from "../../../base/amqp/binding-key.js";
 import { routingTypeOf } from "../../../base/amqp/exchange-rules.js";
 import { fieldOf, stringOf } from "../../../base/amqp/field-table.js";
 import type { AmqpMessage } from "../../../base/amqp/message.js";
 import { ALTERNATE_EXCHANGE } from "../../../base/amqp/policy-definition.js";
 import { routingKeysOf } from "../../../base/amqp/routing-keys.js";
-import type { AmqpName, ExchangeInfo } from "../../../base/amqp/topology.js";
+import type { AmqpName, BindingSpec, ExchangeInfo } from "../../../base/amqp/topology.js";
 import type { AmqpView } from "../../../cluster/amqp-info.js";
 import type { AmqpQueue } from "../amqp-queue.js";
 import type { Route } from "../topology-port.js";
@@ -59,6 +60,13 @@ export class Router {
 
   hasBindings({ id }: ExchangeInfo): boolean {
     return this.#sources.has(id);
+  }
+
+  /** Scans the bindings of the exchange. */
+  hasBinding({ id }: ExchangeInfo, spec: BindingSpec): boolean {
+    const key = bindingKey(spec);
+    for (const each of this.#sources.get(id)?.bindings ?? []) if (each.destination === spec.destination && bindingKey(each) === key) return true;
+    return false;
   }
 
   policiesChanged(): void {
