@@ -21,6 +21,7 @@ const IN_QUIRE: readonly BugSeeds[] = [
   { bug: "an assertion failed after two disks were restored from old copies", seeds: [70116] },
   { bug: "a coordinator kept assigning partitions of a deleted group", seeds: [1357914719] },
   { bug: "a snapshot from a leader that had lost records replaced them, and an assertion failed", seeds: [1938856617] },
+  { bug: "with --amqp: a close-ok hid that the last acks of a channel were lost", seeds: [5] },
 ];
 
 const IN_THE_SIMULATION: readonly BugSeeds[] = [
@@ -32,6 +33,7 @@ const IN_THE_SIMULATION: readonly BugSeeds[] = [
   { bug: "a connection to a paused process never failed", seeds: [50170, 50238, 50314] },
   { bug: "a checker took allowed deliveries of consumer groups for anomalies", seeds: [40271, 40624, 52029, 52050] },
   { bug: "a checker forgot what a wiped replica had acknowledged", seeds: [30996] },
+  { bug: "with --amqp: the topic of a queue needed a final read after retention had trimmed it", seeds: [6] },
 ];
 
 /** Their bugs were not recorded. */

@@ -27,10 +27,10 @@ export async function publishConfirmed(session: AmqpSession, context: AmqpContex
   session.onMethod = (method) => {
     if (method.kind === "basic.deliver") history.receivedReplies.push({ id: method.content?.properties.correlationId ?? "", session: session.name });
     if (method.kind !== "basic.ack" && method.kind !== "basic.nack") return;
-    for (const [tag, publish] of unconfirmed) {
+    for (const [tag, sent] of unconfirmed) {
       if (method.multiple ? tag > method.deliveryTag : tag !== method.deliveryTag) continue;
       unconfirmed.delete(tag);
-      if (method.kind === "basic.ack") confirm(session, context, publish);
+      if (method.kind === "basic.ack") confirm(session, context, sent);
     }
   };
   await session.call("confirm.select");
@@ -95,7 +95,7 @@ function publish(
   return recorded;
 }
 
-function confirm({ broker }: AmqpSession, { world, contacts }: AmqpContext, publish: Publish): void {
-  publish.confirmedMs = world.nowMs;
-  publish.contacts = contacts.of(broker, publish.sentMs);
+function confirm({ broker }: AmqpSession, { world, contacts }: AmqpContext, sent: Publish): void {
+  sent.confirmedMs = world.nowMs;
+  sent.contacts = contacts.of(broker, sent.sentMs);
 }
