@@ -7,7 +7,7 @@ test("a pattern that begins with an exclusion matches the names that a backtrack
   for (const pattern of ["^(?!amq\\.)", "^(?!amq\\.|celeryev).*", "^(?!amq).*\\.dead$", "^(?!.*dead$).+", "dead"]) {
     assert.equal(patternProblem(pattern), undefined);
     const expected = names.filter((name) => new RegExp(pattern).test(name));
-    assert.deepEqual(names.filter(namePattern(pattern)), expected, pattern);
+    assert.deepEqual(names.filter(namePattern(pattern).matches), expected, pattern);
   }
 });
 

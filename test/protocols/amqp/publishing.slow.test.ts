@@ -110,7 +110,8 @@ test("a delayed message waits, and a later one passes it", async () => {
     await channel.bindQueue(queue, exchange, "");
     for (const delay of [3_600_000, 1]) channel.publish(exchange, "", body(`${delay}`), { headers: { "x-delay": delay } });
     await channel.waitForConfirms();
-    assert.equal(`${(await new Promise<ConsumeMessage | null>((resolve) => channel.consume(queue, resolve)))?.content}`, "1");
+    const first = await new Promise<ConsumeMessage | null>((resolve) => channel.consume(queue, resolve));
+    assert.deepEqual([`${first?.content}`, first?.properties.headers], ["1", { "x-delay": -1 }]);
   }
 });
 

@@ -38,7 +38,7 @@ export class PolicyTable {
 
   /** Returns a test of whether this policy alone matches an object. The policy must have passed `checkPolicyPattern`. */
   set(policy: PolicySpec): (target: PolicyTarget, name: string) => boolean {
-    const entry = { policy, targets: targetsOf(policy), matches: namePattern(policy.pattern) };
+    const entry = { policy, targets: targetsOf(policy), matches: namePattern(policy.pattern).matches };
     this.delete(policy.name);
     this.#entries = [...this.#entries, entry].sort(({ policy: a }, { policy: b }) => b.priority - a.priority || (a.name < b.name ? -1 : 1));
     return (target, name) => applies(entry, target, name);

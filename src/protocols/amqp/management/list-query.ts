@@ -18,11 +18,12 @@ export async function nameFilterOf(request: ApiRequest, names: () => readonly st
   if (query.get("use_regex") !== "true") return (name) => name.toLowerCase().includes(lowerCase);
   const problem = patternProblem(wanted);
   if (problem !== undefined) throw badRequest(`the regular expression in name ${problem}`);
-  return namePattern(wanted, { ignoresCase: true });
+  const pattern = namePattern(wanted, { ignoresCase: true });
+  const matching = new Set<string>();
   let steps = 0;
   for (const name of names()) {
-    if (pattern.matcher(name).find()) matching.add(name);
-    steps += name.length * pattern.programSize();
+    if (pattern.matches(name)) matching.add(name);
+    steps += name.length * pattern.instructions;
     if (steps < STEPS_PER_TURN) continue;
     steps = 0;
     await new Promise<void>((resolve) => routing.clock.soon(resolve));

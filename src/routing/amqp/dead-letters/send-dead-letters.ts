@@ -7,6 +7,7 @@ import type { SessionCall } from "../../../security/session-call.js";
 import type { Routing } from "../../routing.js";
 import type { AmqpQueue, Published, Refusals } from "../amqp-queue.js";
 import { ownSessionCall } from "../own-call.js";
+import { copyFor } from "../publish.js";
 import { deadLetterOf, queuesOfCycle } from "./dead-letter-of.js";
 
 const CATCH_UP_MS = 10_000;
