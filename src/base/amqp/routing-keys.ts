@@ -1,5 +1,5 @@
 /** The routing keys of a message: its own, and those in the headers `CC` and `BCC`. */
-import { type FieldTable, fieldOf, withoutField, stringOf } from "./field-table.js";
+import { type FieldTable, fieldOf, stringOf, withoutField } from "./field-table.js";
 import type { AmqpMessage } from "./message.js";
 
 /** Returns the strings in an array of a table. */

@@ -76,7 +76,7 @@ export class Generator {
     return (this.#dice.oneIn(20) ? undefined : this.#dice.pick([...this.#model.exchanges.keys()])) ?? this.#dice.of(this.#names.missing, "");
   }
 
-  /** The name of a server-named queue differs between the sides, so it is no routing key. */
+  /** The name of a server-named queue differs between the sides, so it is never used as a routing key. */
   #queueKey(): string {
     return this.#dice.pick([...this.#model.queues.keys()].filter((name) => name !== this.#names.serverNamed)) ?? this.#names.missing;
   }

@@ -33,7 +33,7 @@ export class ChannelModel {
   }
 }
 
-/** What the generator knows. It follows RabbitMQ's answers and predicts nothing, so it is no third implementation. */
+/** What the generator knows. It follows RabbitMQ's answers and predicts nothing, so it is not a third implementation. */
 export class Model {
   readonly queues = new Map<string, QueueModel>();
   readonly exchanges = new Map<string, Method<"exchange.declare">>();

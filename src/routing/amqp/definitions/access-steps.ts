@@ -1,5 +1,5 @@
 /** Imports users, their tags and their permissions. No step allows more than RabbitMQ did, or changes the password of an existing user. */
-import { type AccessRule, type Operation } from "../../../base/access/access.js";
+import type { AccessRule, Operation } from "../../../base/access/access.js";
 import { isStoredName } from "../../../base/access/access-names.js";
 import { isRuleName } from "../../../base/access/rule-names.js";
 import { groupBy } from "../../../base/algorithms/group-by.js";

@@ -32,14 +32,7 @@ function fakeConsumer() {
   return { consumer, leases };
 }
 
-function bodiesOf({ records, offsets }: LeaseDelivery): string[] {
-  const { ends } = recordCodec.layout(records, offsets.length);
-  return offsets.map((_, at) => String(recordCodec.decode(records.subarray(ends[at - 1] ?? 0)).value));
-}
-
-/** The group of an AMQP queue on a leader that commits at once, with a consumer that takes only what the test allows. */
-export async function amqpGroup(rules: Partial<QueueRules>) {
-  let queues = new Queues();
+function fakeExchange() {
   /** The dead letters that the exchange has confirmed, as body and reason. */
   const letters: string[] = [];
   const target: { refusal: QuireError | undefined } = { refusal: undefined };
@@ -48,6 +41,18 @@ export async function amqpGroup(rules: Partial<QueueRules>) {
     if (refusal === undefined) letters.push(...sent.map(({ record, reason }) => `${record.value} ${reason}`));
     return new Map(refusal && sent.map((_, position) => [position, refusal]));
   };
+  return { letters, target, routeDeadLetters };
+}
+
+function bodiesOf({ records, offsets }: LeaseDelivery): string[] {
+  const { ends } = recordCodec.layout(records, offsets.length);
+  return offsets.map((_, at) => String(recordCodec.decode(records.subarray(ends[at - 1] ?? 0)).value));
+}
+
+/** The group of an AMQP queue on a leader that commits at once, with a consumer that takes only what the test allows. */
+export async function amqpGroup(rules: Partial<QueueRules>) {
+  let queues = new Queues();
+  const { letters, target, routeDeadLetters } = fakeExchange();
   const { dataPlane, view, replica, clock } = fixture({ queues: () => queues, queueCluster: () => ({ routeDeadLetters }) as QueueCluster });
   const propose = replica.propose.bind(replica);
   replica.propose = (...proposal) => {

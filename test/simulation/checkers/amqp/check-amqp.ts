@@ -1,4 +1,5 @@
 /** Compares what AMQP clients have received with what they have sent. */
+import { groupBy } from "../../../../src/base/algorithms/group-by.js";
 import { Violation } from "../violation.js";
 import { type AmqpHistory, DEAD, type Delivery, type Publish, type Transaction } from "./amqp-history.js";
 
@@ -52,8 +53,8 @@ class Index {
 
   constructor(history: AmqpHistory) {
     this.history = history;
-    this.byCopy = grouped(history.deliveries, ({ queue, id }) => `${queue} ${id}`);
-    this.#byId = grouped(history.deliveries, ({ id }) => id);
+    this.byCopy = groupBy(history.deliveries, ({ queue, id }) => `${queue} ${id}`);
+    this.#byId = groupBy(history.deliveries, ({ id }) => id);
     for (const id of this.#byId.keys()) this.#visible.add(history.publishes.get(id)?.transaction);
   }
 
@@ -128,7 +129,7 @@ function checkOrder(index: Index): void {
 
 function checkReplies(index: Index): void {
   const { sentReplies, receivedReplies, publishes } = index.history;
-  const sent = grouped(sentReplies, ({ id }) => id);
+  const sent = groupBy(sentReplies, ({ id }) => id);
   for (const { id, session } of receivedReplies) {
     if (sent.get(id)?.pop() === undefined || publishes.get(id)?.session !== session)
       throw index.violation("a direct reply reaches only its requester, at most once", id, "no such reply", `${session} has received one`);
@@ -160,12 +161,6 @@ function checkSubscriptions(index: Index): void {
   }
 }
 
-function grouped<Item>(items: readonly Item[], keyOf: (item: Item) => string): Map<string, Item[]> {
-  const groups = new Map<string, Item[]>();
-  for (const item of items) groups.set(keyOf(item), [...(groups.get(keyOf(item)) ?? []), item]);
-  return groups;
-}
-
 const timeOf = (ms: number | undefined): string => (ms === undefined ? "never" : `${ms.toFixed(1)} ms`);
 
 const describePublish = ({ session, targets, sentMs, confirmedMs, transaction }: Publish): string =>
@@ -173,7 +168,7 @@ const describePublish = ({ session, targets, sentMs, confirmedMs, transaction }:
 
 const describeTransaction = (transaction: Transaction | undefined): string => (transaction === undefined ? "" : ` in ${transaction.id} (${transaction.state})`);
 
-function describeDelivery({ queue, session, redelivered, receivedMs, death, result = "no result", transaction, settledMs }: Delivery): string {
+function describeDelivery({ queue, session, redelivered, receivedMs, death, result, transaction, settledMs }: Delivery): string {
   const from = `${queue}${death === undefined ? "" : ` (${death.reason} in ${death.queue})`}${redelivered ? ", redelivered" : ""}`;
-  return `${timeOf(receivedMs)}: ${session} gets it from ${from}; ${result}${describeTransaction(transaction)}; settled: ${timeOf(settledMs)}`;
+  return `${timeOf(receivedMs)}: ${session} gets it from ${from}; ${result ?? "no result"}${describeTransaction(transaction)}; settled: ${timeOf(settledMs)}`;
 }

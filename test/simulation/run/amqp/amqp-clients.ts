@@ -134,7 +134,9 @@ export class AmqpClients {
       aimAt: (leader: SimBroker) => this.#aimAt(leader, random),
       phase: () => this.#phase,
       newName: () => `${name}-${++names}`,
-      countFailover: () => void (this.#failovers += 1),
+      countFailover: () => {
+        this.#failovers += 1;
+      },
     };
     return new SimClient({
       world,
