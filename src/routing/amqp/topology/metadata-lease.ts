@@ -16,6 +16,13 @@ const PAUSE_MS = 50;
 /** One failure does not show that the controller is out of reach, because this process may have stalled during the renewal. */
 const FAILURES_MAX = 2;
 
+/** The controller's version at some time after `askedMs`. */
+interface Answer {
+  readonly version: number;
+  readonly askedMs: number;
+  readonly controller: NodeId | undefined;
+}
+
 /**
  * Shows that this broker has every change of AMQP's stored objects that was confirmed to a client, without a request for each message.
  *
@@ -30,6 +37,8 @@ export class MetadataLease {
   #renewal: Promise<void> | undefined;
   /** The renewals that have failed in a row. */
   #failures = 0;
+  /** An answer that this broker did not catch up with in time. It stays the goal, because a broker that lags during many changes never has the newest one. */
+  #missed: Answer | undefined;
 
   constructor(routing: Routing) {
     this.#routing = routing;
@@ -82,24 +91,37 @@ export class MetadataLease {
   }
 
   #renew(): Promise<void> {
-    this.#renewal ??= this.#ask().finally(() => {
+    this.#renewal ??= this.#reachAnswer().finally(() => {
       this.#renewal = undefined;
     });
     return this.#renewal;
   }
 
-  async #ask(): Promise<void> {
+  async #reachAnswer(): Promise<void> {
     const { view, clock } = this.#routing;
-    const askedMs = clock.monotonicMs();
     const context = ownCall(countdown(clock, RENEWAL_MS_MAX));
+    const missed = this.#missed;
+    const answer = missed ?? (await this.#ask(context));
+    const isCurrent = (): boolean => answer !== undefined && view.ready && view.amqp.version >= answer.version;
+    if (!isCurrent()) await awaitView(this.#routing, answer === undefined ? PAUSE_MS : RENEWAL_MS_MAX, context.signal, isCurrent);
+    if (answer === undefined || !isCurrent()) {
+      this.#missed = answer;
+      this.#failures += 1;
+      return;
+    }
+    this.#missed = undefined;
+    // Publishes do not wait for a broker that stays behind.
+    if (missed === undefined) this.#failures = 0;
+    this.#untilMs = answer.askedMs + LEASE_MS;
+    this.#controller = answer.controller;
+  }
+
+  async #ask(context: CallContext): Promise<Answer | undefined> {
+    const { view, clock } = this.#routing;
     // A controller of a lower level does not know the request.
-    const asked = view.featureLevel < AMQP_LEVEL ? undefined : askController(this.#routing, { kind: "amqp-version" }, context);
-    const newest = await asked?.catch(toRefusal);
-    const isCurrent = (): boolean => typeof newest === "number" && view.ready && view.amqp.version >= newest;
-    if (!isCurrent()) await awaitView(this.#routing, typeof newest === "number" ? RENEWAL_MS_MAX : PAUSE_MS, context.signal, isCurrent);
-    this.#failures = isCurrent() ? 0 : this.#failures + 1;
-    if (this.#failures > 0) return;
-    this.#untilMs = askedMs + LEASE_MS;
-    this.#controller = view.controller;
+    if (view.featureLevel < AMQP_LEVEL) return undefined;
+    const askedMs = clock.monotonicMs();
+    const version = await askController(this.#routing, { kind: "amqp-version" }, context).catch(toRefusal);
+    return typeof version === "number" ? { version, askedMs, controller: view.controller } : undefined;
   }
 }
