@@ -9,7 +9,10 @@ export const exchangeJson = ({ vhost, name, type, durable, autoDelete, internal,
 });
 
 export const queueJson = ({ vhost, name, durable, autoDelete, arguments: table }: AmqpQueueSpec) => ({
-  ...{ name, vhost, durable, auto_delete: autoDelete },
+  name,
+  vhost,
+  durable,
+  auto_delete: autoDelete,
   arguments: jsonOfTable(table),
 });
 

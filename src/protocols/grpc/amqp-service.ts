@@ -8,7 +8,7 @@ import type { BindingSpec } from "../../base/amqp/topology.js";
 import type { CallContext } from "../../base/call-context.js";
 import { shown } from "../../base/shown.js";
 import { declareObject, deleteObject } from "../../routing/amqp/definitions/change-objects.js";
-import { describeQueues } from "../../routing/amqp/definitions/describe-queues.js";
+import { queueDescriber } from "../../routing/amqp/definitions/describe-queues.js";
 import { importFile } from "../../routing/amqp/definitions/import-definitions.js";
 import { listObjects } from "../../routing/amqp/definitions/list-objects.js";
 import { checkReady } from "../../routing/topics.js";
@@ -70,9 +70,15 @@ const ROWS: Readonly<Record<AmqpKind, (edge: Edge, selection: Selection, context
     });
   },
   async queue(edge, { chosenVhost: vhost, matches, withoutStatus, fullestFirst }, context) {
-    const queues = await describeQueues(edge, withoutStatus ? undefined : edge.statistics, { vhost, matches }, context);
-    if (fullestFirst) queues.sort((a, b) => (b.ready ?? 0) - (a.ready ?? 0));
-    return queues.map((spec) => rowOf(keyOf(spec.vhost, spec.name), { kind: "queue", spec }, () => queueMessage(spec, !withoutStatus)));
+    const queues = listObjects(edge, "queue", vhost, context).filter(({ spec }) => matches(spec.name));
+    const describe = await queueDescriber(edge, withoutStatus ? undefined : edge.statistics, queues, context);
+    const rows = queues.map((queue) => {
+      const { spec } = queue;
+      const row = rowOf(keyOf(spec.vhost, spec.name), { kind: "queue", spec }, () => queueMessage(describe(queue), !withoutStatus));
+      return { row, ready: fullestFirst ? (describe(queue).ready ?? 0) : 0 };
+    });
+    if (fullestFirst) rows.sort((a, b) => b.ready - a.ready || (a.row.key < b.row.key ? -1 : 1));
+    return rows.map(({ row }) => row);
   },
   binding: (edge, { chosenVhost, matches, source }, context) =>
     listObjects(edge, "binding", chosenVhost, context)

@@ -3,7 +3,7 @@ import { amqpQueueNotFound } from "../../../base/amqp/amqp-refusals.js";
 import { queueJson } from "../../../base/amqp/definitions-json.js";
 import type { AmqpQueueDescription } from "../../../base/amqp/descriptions.js";
 import { tableOfJson } from "../../../base/amqp/table-json.js";
-import { describeQueues } from "../../../routing/amqp/definitions/describe-queues.js";
+import { describeQueues, queueDescriber } from "../../../routing/amqp/definitions/describe-queues.js";
 import { listObjects } from "../../../routing/amqp/definitions/list-objects.js";
 import { audited } from "../../../routing/audited.js";
 import { type Answer, declared, NO_CONTENT } from "./http-problem.js";
@@ -18,12 +18,9 @@ export const queueRoutes: Routes = {
   async "GET queues/:vhost/:name"(request) {
     const { routing, statistics, at, call, query } = request;
     const queue = await routing.amqp.topology.useQueue(at, "describe", request);
-    const [counts, [description]] = await Promise.all([
-      queue.count(call),
-      describeQueues(routing, statistics, { vhost: at.vhost, matches: (name) => name === at.name }, call),
-    ]);
-    if (description === undefined) throw amqpQueueNotFound(at);
-    return withColumns(statusJson({ ...description, ...counts }), query);
+    const [counts, describe] = await Promise.all([queue.count(call), queueDescriber(routing, statistics, [queue], call)]);
+    if (routing.amqp.topology.queue(at) === undefined) throw amqpQueueNotFound(at);
+    return withColumns(statusJson({ ...describe(queue), ...counts }), query);
   },
 
   async "PUT queues/:vhost/:name"(request) {
@@ -64,10 +61,19 @@ const rate = (perSecond: number | undefined) => (perSecond === undefined ? undef
 /** Like RabbitMQ, leaves out the numbers that are unknown. */
 function statusJson(queue: AmqpQueueDescription) {
   const { type, exclusive, policy, nodeId, ready, unacknowledged = 0, consumers } = queue;
+  const known = (count: number): number | undefined => (ready === undefined ? undefined : count);
+  // A literal that begins with a spread would cost a hidden class for each queue.
   return {
+    type,
     ...queueJson(queue),
-    ...{ type, exclusive, policy, consumers, state: nodeId === undefined ? undefined : "running", node: nodeId === undefined ? undefined : nodeName(nodeId) },
-    ...(ready !== undefined && { messages: ready + unacknowledged, messages_ready: ready, messages_unacknowledged: unacknowledged }),
+    exclusive,
+    policy,
+    consumers,
+    state: nodeId === undefined ? undefined : "running",
+    node: nodeId === undefined ? undefined : nodeName(nodeId),
+    messages: known((ready ?? 0) + unacknowledged),
+    messages_ready: ready,
+    messages_unacknowledged: known(unacknowledged),
     message_stats: {
       publish_details: rate(queue.publishedPerSecond),
       deliver_get_details: rate(queue.deliveredPerSecond),

@@ -42,10 +42,8 @@ export interface QueueSelection {
 /** The wait for new numbers. A slow broker must not hold up the list, because Flower gives up after two seconds. */
 const NUMBERS_WAIT_MS = 1_000;
 
-const UNKNOWN: AmqpQueueStatus = {
-  ...{ nodeId: undefined, ready: undefined, unacknowledged: undefined, delayed: undefined, consumers: undefined },
-  ...{ publishedPerSecond: undefined, deliveredPerSecond: undefined, acknowledgedPerSecond: undefined },
-};
+/** An autoscaler asks for its queues one by one, so the requests share the index of a snapshot. */
+const indexes = new WeakMap<ClusterNumbers["snapshot"], ReadonlyMap<number, GroupNumbers>>();
 
 /**
  * Returns the queues that the caller may describe, sorted by virtual host and name. It sends no request for a single queue.
@@ -60,18 +58,44 @@ export async function describeQueues(
   context: CallContext,
 ): Promise<AmqpQueueDescription[]> {
   const queues = listObjects(routing, "queue", vhost, context).filter(({ spec }) => matches(spec.name));
-  const statusOf = statistics === undefined || queues.length === 0 ? undefined : await readNumbers(routing, statistics, queues, context);
-  return queues.map((queue) => ({ ...describe(routing, queue), ...UNKNOWN, ...statusOf?.(queue) })).sort(compareNames);
+  return queues.map(await queueDescriber(routing, statistics, queues, context)).sort(compareNames);
 }
 
-function describe({ view, queues }: Routing, { spec, kind, rules, topic }: AmqpQueue): Omit<AmqpQueueDescription, keyof AmqpQueueStatus> {
-  const { vhost, name, durable, exclusive, autoDelete } = spec;
+/** Reads the numbers of these queues, and returns a function that describes one of them. A page then costs no descriptions of other queues. */
+export async function queueDescriber(
+  routing: Routing,
+  statistics: QueueStatistics | undefined,
+  queues: readonly AmqpQueue[],
+  context: CallContext,
+): Promise<(queue: AmqpQueue) => AmqpQueueDescription> {
+  const statusOf = statistics === undefined || queues.length === 0 ? undefined : await readNumbers(routing, statistics, queues, context);
+  return (queue) => describe(routing, queue, statusOf?.(queue) ?? {});
+}
+
+/** Lists the fields one by one, because a literal that begins with a spread costs a hidden class for each queue. */
+function describe({ view, queues }: Routing, { spec, kind, rules, topic }: AmqpQueue, status: Partial<AmqpQueueStatus>): AmqpQueueDescription {
   const stored = kind === "temporary" ? undefined : view.amqp.queue(spec);
   return {
-    ...{ vhost, name, durable, exclusive, autoDelete, arguments: spec.arguments, kind, type: rules.type, topic },
+    vhost: spec.vhost,
+    name: spec.name,
+    durable: spec.durable,
+    exclusive: spec.exclusive,
+    autoDelete: spec.autoDelete,
+    arguments: spec.arguments,
+    kind,
+    type: rules.type,
+    topic,
     group: stored?.group === undefined ? undefined : queues.view.group(stored.group)?.name,
     ownsTopic: stored?.ownsTopic ?? false,
     policy: stored === undefined ? view.amqp.policyFor(rules.type, spec)?.name : stored.policy,
+    nodeId: status.nodeId,
+    ready: status.ready,
+    unacknowledged: status.unacknowledged,
+    delayed: status.delayed,
+    consumers: status.consumers,
+    publishedPerSecond: status.publishedPerSecond,
+    deliveredPerSecond: status.deliveredPerSecond,
+    acknowledgedPerSecond: status.acknowledgedPerSecond,
   };
 }
 
@@ -82,15 +106,25 @@ async function readNumbers(
   context: CallContext,
 ): Promise<(queue: AmqpQueue) => Partial<AmqpQueueStatus>> {
   const [numbers, temporary] = await Promise.all([clusterNumbers(routing, statistics), countTemporary(routing, queues, context)]);
-  const groups = new Map(numbers?.snapshot.queues.map((group) => [group.info.id, group]));
+  const groups = numbers && groupsById(numbers);
   return (queue) => {
-    if (queue.kind === "temporary") return { ...temporary.get(queue), nodeId: queue.ownerNodeId };
-    const { leaders = new Set<NodeId>(), traffic } = numbers?.snapshot.topics.get(queue.topic ?? "") ?? {};
-    const ofTopic = { nodeId: leaders.size === 1 ? [...leaders][0] : undefined, publishedPerSecond: traffic?.recordsIn };
-    if (queue.kind === "stream") return { ...ofTopic, deliveredPerSecond: traffic?.recordsOut };
-    const group = groups.get(routing.view.amqp.queue(queue.spec)?.group ?? 0);
-    return group === undefined || group.unreportedPartitions > 0 ? ofTopic : { ...ofTopic, ...statusOfGroup(group) };
+    if (queue.kind === "temporary") return { nodeId: queue.ownerNodeId, ...temporary.get(queue) };
+    const { leaders, traffic } = numbers?.snapshot.topics.get(queue.topic ?? "") ?? {};
+    const nodeId = leaders?.size === 1 ? [...leaders][0] : undefined;
+    const publishedPerSecond = traffic?.recordsIn;
+    if (queue.kind === "stream") return { nodeId, publishedPerSecond, deliveredPerSecond: traffic?.recordsOut };
+    const group = groups?.get(routing.view.amqp.queue(queue.spec)?.group ?? 0);
+    if (group === undefined || group.unreportedPartitions > 0) return { nodeId, publishedPerSecond };
+    const { waiting, retrying, running: unacknowledged, delayed, workers: consumers, donePerSecond: acknowledgedPerSecond = 0, failedPerSecond = 0 } = group;
+    const deliveredPerSecond = acknowledgedPerSecond + failedPerSecond;
+    return { nodeId, ready: waiting + retrying, unacknowledged, delayed, consumers, publishedPerSecond, deliveredPerSecond, acknowledgedPerSecond };
   };
+}
+
+function groupsById({ snapshot }: ClusterNumbers): ReadonlyMap<number, GroupNumbers> {
+  const index = indexes.get(snapshot) ?? new Map(snapshot.queues.map((group) => [group.info.id, group]));
+  indexes.set(snapshot, index);
+  return index;
 }
 
 const clusterNumbers = ({ clock }: Routing, statistics: QueueStatistics): Promise<ClusterNumbers | undefined> =>
@@ -101,11 +135,6 @@ const clusterNumbers = ({ clock }: Routing, statistics: QueueStatistics): Promis
       .then(resolve, reject)
       .finally(() => timer.cancel());
   });
-
-const statusOfGroup = ({ waiting, retrying, running, delayed, workers, donePerSecond = 0, failedPerSecond = 0 }: GroupNumbers): Partial<AmqpQueueStatus> => ({
-  ...{ ready: waiting + retrying, unacknowledged: running, delayed, consumers: workers },
-  ...{ deliveredPerSecond: donePerSecond + failedPerSecond, acknowledgedPerSecond: donePerSecond },
-});
 
 async function countTemporary({ amqp, clock }: Routing, queues: readonly AmqpQueue[], context: CallContext): Promise<ReadonlyMap<AmqpQueue, QueueCounts>> {
   const vhosts = new Set(queues.flatMap(({ kind, spec }) => (kind === "temporary" ? spec.vhost : [])));
