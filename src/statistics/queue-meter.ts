@@ -82,8 +82,16 @@ export class QueueMeter<Queue extends MeteredQueue = LocalQueue> {
     // A worker that uses Take has no connection. It shows only while it holds jobs or waits for some.
     const workers = Math.max(queue.takers.length, jobs?.workers.length ?? 0, Number(queue.hasDemand));
     const report: QueueGroupReport = {
-      ...{ id: queue.info.id, partitions: jobs?.partitions.length ?? 0 },
-      ...{ waiting, delayed, running, retrying, dead, oldestWaitingMs, heldKeys, fullPartitions },
+      id: queue.info.id,
+      partitions: jobs?.partitions.length ?? 0,
+      waiting,
+      delayed,
+      running,
+      retrying,
+      dead,
+      oldestWaitingMs,
+      heldKeys,
+      fullPartitions,
       // An AMQP channel that only gets single messages, or has cancelled its consumer, does not count as a consumer.
       workers: queue.info.amqp === undefined ? workers : led.reduce((most, { consumers }) => Math.max(most, consumers?.count ?? 0), 0),
       ...counters.recent(nowMs),

@@ -158,8 +158,18 @@ function topicState(placement: Placement, reports: readonly TopicReport[], repor
   // While a leadership moves, neither the former nor the new leader may have reported the partition.
   const isTrafficKnown = led + leaderless >= topic.partitions && [...leaders].every((nodeId) => reported.has(nodeId));
   const incomplete = total("incomplete");
+  // The fields are listed one by one, because a literal that begins with a spread costs a hidden class for each topic.
   return {
-    ...placement,
+    topic,
+    leaders,
+    holders,
+    leaderless,
+    degraded,
+    blocked: placement.blocked,
+    unexplained: placement.unexplained,
+    moving: placement.moving,
+    crowded: placement.crowded,
+    losses: placement.losses,
     traffic: isTrafficKnown ? sum(reports) : undefined,
     ledBytes: isTrafficKnown && leaderless === 0 ? total("ledBytes") : undefined,
     reportedBytes: total("logBytes"),

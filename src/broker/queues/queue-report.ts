@@ -1,11 +1,10 @@
 import { queueLimits } from "../../base/limits.js";
 import type { LocalQueue } from "./local-queue.js";
-import { JOB_STATES, type QueueReport, type Totals } from "./queues-port.js";
+import type { QueueReport, Totals } from "./queues-port.js";
 import { noTotals } from "./state/group-state.js";
 
 /** A report names at most this many workers, those with the most jobs first. */
 const WORKERS_MAX = 100;
-const SUMMED = [...JOB_STATES, "heldKeys", "unwrittenDeadLetters", "fullPartitions", "unfiltered"] as const;
 
 /** Describes a group in the partitions that this broker leads. A partition whose log cannot be read at the moment is left out. */
 export async function reportOf(queue: LocalQueue): Promise<QueueReport> {
@@ -15,11 +14,14 @@ export async function reportOf(queue: LocalQueue): Promise<QueueReport> {
     const counts = await dispatcher.counter.count().catch(() => undefined);
     if (counts === undefined || !dispatcher.partition.isLed) continue;
     const workers = [...dispatcher.state.leases.values()].map(({ worker, size }) => ({ id: worker, description: "", running: size }));
-    parts.push({ ...counts, group, partitions: [dispatcher.partition.partition], fullPartitions: Number(dispatcher.isFull), workers });
+    parts.push({ group, partitions: [dispatcher.partition.partition], fullPartitions: Number(dispatcher.isFull), workers, ...counts });
   }
   const workers = queue.takers.map(({ workerId, description }) => ({ id: workerId, description, running: 0 }));
   if (queue.hasWaiters) workers.push({ id: "take", description: "calls that wait in Take", running: 0 });
-  return sumReports(group, [...parts, { ...sumReports(group, []), workers }]);
+  if (workers.length > 0) parts.push({ ...sumReports(group, []), workers });
+  // A broker may lead thousands of idle queues, each with one partition and nothing to add up.
+  const [only] = parts;
+  return parts.length === 1 && only?.workers.length === 0 ? only : sumReports(group, parts);
 }
 
 export function sumReports(group: number, reports: readonly QueueReport[]): QueueReport {
@@ -33,8 +35,16 @@ export function sumReports(group: number, reports: readonly QueueReport[]): Queu
   const totals = noTotals();
   for (const name of Object.keys(totals) as (keyof Totals)[]) totals[name] = sum((report) => report.totals[name]);
   return {
-    ...(Object.fromEntries(SUMMED.map((name) => [name, sum((report) => report[name])])) as Record<(typeof SUMMED)[number], number>),
     group,
+    waiting: sum((report) => report.waiting),
+    delayed: sum((report) => report.delayed),
+    running: sum((report) => report.running),
+    retrying: sum((report) => report.retrying),
+    dead: sum((report) => report.dead),
+    heldKeys: sum((report) => report.heldKeys),
+    unwrittenDeadLetters: sum((report) => report.unwrittenDeadLetters),
+    fullPartitions: sum((report) => report.fullPartitions),
+    unfiltered: sum((report) => report.unfiltered),
     partitions: reports.flatMap(({ partitions }) => partitions),
     waitingByPriority: Array.from({ length: queueLimits.priority + 1 }, (_, priority) => sum((report) => report.waitingByPriority[priority] ?? 0)),
     oldestWaitingMs: reports.reduce((oldest, report) => Math.max(oldest, report.oldestWaitingMs), 0),

@@ -88,9 +88,13 @@ export class SegmentedLog implements Log {
     const window = options.tailCache.window();
     this.#window = window;
     this.#checkpoint = new CheckpointFile(files, folder, () => this.#image());
-    const shared = { files, folder, state, window, openSegments };
+    // No spread, because it would cost two hidden classes for each log.
     this.#writer = new LogWriter({
-      ...shared,
+      files,
+      folder,
+      state,
+      window,
+      openSegments,
       clock,
       syncSeconds,
       settings: () => this.#settings,
@@ -103,7 +107,7 @@ export class SegmentedLog implements Log {
       onSynced: (last) => this.#synced(last),
       onFailed: (error) => this.#failed(error),
     });
-    this.#reader = new LogReader({ ...shared, writtenIndex: () => this.#writer.writtenIndex });
+    this.#reader = new LogReader({ files, folder, state, window, openSegments, writtenIndex: () => this.#writer.writtenIndex });
     this.#reads = new LogReads({ state, window, reader: this.#reader, onDamaged: (error) => callbacks.onDamaged?.(error) });
   }
 

@@ -1,3 +1,4 @@
+import { NO_FLOAT64S, NO_INT32S } from "../../../base/empty-arrays.js";
 import { filled, type JobSlots } from "./job-slots.js";
 
 const CAPACITY_MIN = 16;
@@ -5,8 +6,8 @@ const CAPACITY_MIN = 16;
 /** The jobs that are not due yet: a binary heap by time. Jobs with the same time leave it in the order of their offsets. */
 export class DueHeap {
   readonly #table: JobSlots;
-  #times = new Float64Array(0);
-  #slots = new Int32Array(0);
+  #times = NO_FLOAT64S;
+  #slots = NO_INT32S;
   #size = 0;
 
   constructor(table: JobSlots) {

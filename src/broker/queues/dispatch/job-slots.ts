@@ -1,3 +1,5 @@
+import { NO_FLOAT64S, NO_INT32S, NO_UINT8S } from "../../../base/empty-arrays.js";
+
 /** A list of slots, as the number of its last slot. The last slot links to the first, so one number is enough. */
 export type SlotList = number;
 export const EMPTY: SlotList = -1;
@@ -8,14 +10,14 @@ const CAPACITY_IDLE_MAX = 4_096;
 
 /** The jobs that a leader has in memory for one group, in 22 bytes each. A job is the number of its slot, and is in at most one list. */
 export class JobSlots {
-  offsets = new Float64Array(0);
+  offsets = NO_FLOAT64S;
   /** The hash of the tenant or, without one, of the key. */
-  flows = new Int32Array(0);
+  flows = NO_INT32S;
   /** The key that the job must free if it does not run. 0 if the group is not ordered, or if the job holds its key already. */
-  keys = new Int32Array(0);
-  priorities = new Uint8Array(0);
-  #isExtra = new Uint8Array(0);
-  #nexts = new Int32Array(0);
+  keys = NO_INT32S;
+  priorities = NO_UINT8S;
+  #isExtra = NO_UINT8S;
+  #nexts = NO_INT32S;
   #free = EMPTY;
   #used = 0;
   #size = 0;

@@ -1,3 +1,4 @@
+import { NO_FLOAT64S } from "../../../base/empty-arrays.js";
 import { OffsetSet } from "../../formats/offset-set.js";
 import { EMPTY, filled, type JobSlots, type SlotList } from "./job-slots.js";
 
@@ -33,7 +34,7 @@ export class KeyOrder {
   readonly #slots: JobSlots;
   readonly #pass: (slot: number) => void;
   /** By slot. */
-  #fingerprints = new Float64Array(0);
+  #fingerprints = NO_FLOAT64S;
   #size = 0;
 
   /** @param pass is called with each job that has got its key */
@@ -55,7 +56,7 @@ export class KeyOrder {
 
   /** Frees the memory of a former backlog, after `JobSlots.shrink`. */
   shrink(): void {
-    if (this.#fingerprints.length > this.#slots.offsets.length) this.#fingerprints = new Float64Array(0);
+    if (this.#fingerprints.length > this.#slots.offsets.length) this.#fingerprints = NO_FLOAT64S;
   }
 
   lacksFingerprint(slot: number): boolean {

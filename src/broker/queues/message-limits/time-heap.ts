@@ -1,9 +1,11 @@
+import { NO_FLOAT64S } from "../../../base/empty-arrays.js";
+
 const CAPACITY_MIN = 16;
 
 /** Offsets by time: a binary heap with 16 bytes for each. Offsets with the same time leave it in rising order. */
 export class TimeHeap {
   /** A time and its offset follow each other. */
-  #pairs = new Float64Array(0);
+  #pairs = NO_FLOAT64S;
   #size = 0;
 
   get size(): number {

@@ -7,6 +7,7 @@ const ROW_BYTES = 20;
 const OFFSET_AT = 8;
 const UNTIL_AT = 14;
 export const UNIQUE_UNTIL_MS_MAX = 2 ** 48 - 1;
+const NO_ROWS = Buffer.alloc(0);
 
 export interface KnownJobId {
   readonly offset: number;
@@ -19,7 +20,7 @@ export interface KnownJobId {
  */
 export class JobIds {
   /** Sorted by offset. */
-  #rows: Buffer = Buffer.alloc(0);
+  #rows: Buffer = NO_ROWS;
   #size = 0;
   /** A hash table with linear probing. Each slot has the number of a row plus one, or 0. Only leaders look ids up, so the first lookup builds it. */
   #slots: Int32Array | undefined;

@@ -201,7 +201,8 @@ export class AmqpObjects implements MetadataSection {
     const { change, ...storage } =
       "topicId" in topic ? createStorage(queue, topic, context) : { ...adoptStorage(queue, topic, context.sections), change: NO_CHANGE };
     this.#nextId += 1;
-    this.#store.setQueue({ ...queue, durable, exclusive: false, autoDelete: false, arguments: table, ...storage, policy: policy?.name });
+    // A literal that begins with a spread would cost a hidden class for each queue.
+    this.#store.setQueue({ durable, exclusive: false, autoDelete: false, arguments: table, ...queue, ...storage, policy: policy?.name });
     return [change];
   }
 

@@ -30,7 +30,8 @@ export function createStorage(queue: NewQueue, topic: NewTopic, context: ApplyCo
   const name = topicNamesFor(queue, topic).find((each) => !topics.all.has(each));
   if (name === undefined) throw new QuireError("CONFLICT", `the topic name for ${describeObject("queue", queue)} is taken; try again`, { retryAfterMs: 10 });
   const { topicId, createdMs, placements } = topic;
-  const spec = { ...topic.spec, name, settings: { ...topic.spec.settings, ...ownedTopicSettings(queue.rules) } };
+  // With spreads, the settings of each queue would have a hidden class of their own.
+  const spec = { ...topic.spec, name, settings: Object.assign({}, topic.spec.settings, ownedTopicSettings(queue.rules)) };
   const { change } = topics.commands["create-topic"]({ kind: "create-topic", topicId, createdMs, placements, spec }, context);
   const group = queue.rules.type === "stream" ? undefined : queues.createForAmqp({ topic: name, name: GROUP, amqp: servedOf(queue, true) });
   return { topic: name, group, ownsTopic: true, change };
