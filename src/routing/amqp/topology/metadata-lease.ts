@@ -11,6 +11,8 @@ import type { Routing } from "../../routing.js";
 /** Shorter than the time for which a change waits for a broker. The difference allows for clocks that run at different rates. */
 const LEASE_MS = 0.9 * BROKER_WAIT_MS_MAX;
 const RENEWAL_MS_MAX = 1_000;
+/** A request outlasts its renewal. Its deadline replaces the connection to the controller, and a new connection to a busy one is slower still. */
+const ANSWER_MS_MAX = 5_000;
 const WAIT_MS_MAX = 10_000;
 const PAUSE_MS = 50;
 /** One failure does not show that the controller is out of reach, because this process may have stalled during the renewal. */
@@ -37,7 +39,7 @@ export class MetadataLease {
   #renewal: Promise<void> | undefined;
   /** The renewals that have failed in a row. */
   #failures = 0;
-  /** An answer that this broker did not catch up with in time. It stays the goal, because a broker that lags during many changes never has the newest one. */
+  /** An answer that came late, or was not reached in time. It stays the goal, because a broker that lags during many changes never has the newest one. */
   #missed: Answer | undefined;
 
   constructor(routing: Routing) {
@@ -98,30 +100,46 @@ export class MetadataLease {
   }
 
   async #reachAnswer(): Promise<void> {
-    const { view, clock } = this.#routing;
-    const context = ownCall(countdown(clock, RENEWAL_MS_MAX));
+    const { view } = this.#routing;
+    const { signal } = ownCall(() => RENEWAL_MS_MAX);
     const missed = this.#missed;
-    const answer = missed ?? (await this.#ask(context));
+    const answer = missed ?? (await this.#askInTime());
     const isCurrent = (): boolean => answer !== undefined && view.ready && view.amqp.version >= answer.version;
-    if (!isCurrent()) await awaitView(this.#routing, answer === undefined ? PAUSE_MS : RENEWAL_MS_MAX, context.signal, isCurrent);
+    if (!isCurrent()) await awaitView(this.#routing, answer === undefined ? PAUSE_MS : RENEWAL_MS_MAX, signal, isCurrent);
     if (answer === undefined || !isCurrent()) {
-      this.#missed = answer;
+      this.#missed ??= answer;
       this.#failures += 1;
       return;
     }
     this.#missed = undefined;
     // Publishes do not wait for a broker that stays behind.
     if (missed === undefined) this.#failures = 0;
+    if (answer.askedMs + LEASE_MS < this.#untilMs) return;
     this.#untilMs = answer.askedMs + LEASE_MS;
     this.#controller = answer.controller;
   }
 
-  async #ask(context: CallContext): Promise<Answer | undefined> {
+  #askInTime(): Promise<Answer | undefined> {
+    return new Promise((resolve, reject) => {
+      let isLate = false;
+      const timer = this.#routing.clock.after(RENEWAL_MS_MAX, () => {
+        isLate = true;
+        resolve(undefined);
+      });
+      this.#ask().then((answer) => {
+        timer.cancel();
+        if (isLate) this.#missed ??= answer;
+        resolve(answer);
+      }, reject);
+    });
+  }
+
+  async #ask(): Promise<Answer | undefined> {
     const { view, clock } = this.#routing;
     // A controller of a lower level does not know the request.
     if (view.featureLevel < AMQP_LEVEL) return undefined;
     const askedMs = clock.monotonicMs();
-    const version = await askController(this.#routing, { kind: "amqp-version" }, context).catch(toRefusal);
+    const version = await askController(this.#routing, { kind: "amqp-version" }, ownCall(countdown(clock, ANSWER_MS_MAX))).catch(toRefusal);
     return typeof version === "number" ? { version, askedMs, controller: view.controller } : undefined;
   }
 }

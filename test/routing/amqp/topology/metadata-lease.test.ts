@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ownCall } from "../../../../src/base/call-context.js";
+import { type CallContext, ownCall } from "../../../../src/base/call-context.js";
+import { QuireError } from "../../../../src/base/errors.js";
 import { AMQP_LEVEL } from "../../../../src/base/feature-level.js";
 import { MetadataLease } from "../../../../src/routing/amqp/topology/metadata-lease.js";
 import type { Routing } from "../../../../src/routing/routing.js";
@@ -27,4 +28,23 @@ test("a broker that stays 1.5 s behind a stream of changes answers a declaration
     for (const changed of [...watchers]) changed();
   }
   assert.equal(versionSeen, 15);
+});
+
+test("a controller that takes 1.5 s for every answer delays a declaration, and does not fail it", async () => {
+  const clock = new FakeClock();
+  const view = { ready: true, self: 2, controller: 1, featureLevel: AMQP_LEVEL, amqp: { version: 3 }, watch: () => () => {} };
+  const run = ({ remainingMs }: CallContext) =>
+    new Promise((resolve, reject) => {
+      if (remainingMs() < 1_500) clock.after(remainingMs(), () => reject(new QuireError("DEADLINE", "no answer")));
+      else clock.after(1_500, () => resolve(3));
+    });
+  const lease = new MetadataLease({ clock, view, forwarder: { run } } as unknown as Routing);
+  const caughtUp = lease.catchUp(ownCall(() => 30_000));
+  const passTime = async (): Promise<void> => {
+    for (let step = 0; step < 120; step++) {
+      await settle();
+      clock.advance(100);
+    }
+  };
+  await assert.doesNotReject(Promise.all([caughtUp, passTime()]));
 });
