@@ -4,7 +4,7 @@ import { RabbitmqNode } from "./rabbitmq/rabbitmq-node.js";
 import { stageTest } from "./stage.js";
 
 /** One seed, or a range such as `100-199`. */
-const SEEDS = process.env["AMQP_SEEDS"] ?? "1-6";
+const SEEDS = process.env["AMQP_SEEDS"] ?? "1-23";
 /** Seeds have their own names and connections, and mostly wait for disks. */
 const CONCURRENT_SEEDS = 4;
 
