@@ -107,7 +107,7 @@ export class SegmentedLog implements Log {
       onSynced: (last) => this.#synced(last),
       onFailed: (error) => this.#failed(error),
     });
-    this.#reader = new LogReader({ files, folder, state, window, openSegments, writtenIndex: () => this.#writer.writtenIndex });
+    this.#reader = new LogReader({ folder, state, window, openSegments, writtenIndex: () => this.#writer.writtenIndex });
     this.#reads = new LogReads({ state, window, reader: this.#reader, onDamaged: (error) => callbacks.onDamaged?.(error) });
   }
 

@@ -268,7 +268,7 @@ export class Channel implements ChannelPort {
     const { memory, progressed } = this.#host;
     const bytes = publish.body.length;
     await this.#publish(publish);
-    const written = this.parts.publishing.settled?.();
+    const written = this.parts.publishing.settled?.("all");
     if (written === undefined) return;
     memory.writingBytes += bytes;
     void written.then(() => {
