@@ -93,7 +93,7 @@ export interface DeliverySource {
    * count is reported as `lost`.
    */
   settle(deliveries: readonly Delivery[], disposition: Disposition): Promise<void>;
-  /** Present if the queue is slow to answer results for which nobody waits. Says that somebody waits for the earlier ones. */
+  /** Present if the queue lets results linger. Asks it to commit the earlier results now, because a caller waits for them. */
   hurry?(): void;
   /** Present if a transaction can finish the deliveries. After its commit, the caller must still `settle` them with `ack`. */
   progressOf?(deliveries: readonly Delivery[]): readonly (JobsProgress & { readonly partition: number })[];

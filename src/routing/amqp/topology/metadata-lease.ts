@@ -39,7 +39,7 @@ export class MetadataLease {
   #renewal: Promise<void> | undefined;
   /** The renewals that have failed in a row. */
   #failures = 0;
-  /** An answer that came late, or was not reached in time. It stays the goal, because a broker that lags during many changes never has the newest one. */
+  /** An answer that came late, or was not reached in time. It remains the target, because a lagging broker never reaches the newest version during many changes. */
   #missed: Answer | undefined;
 
   constructor(routing: Routing) {
