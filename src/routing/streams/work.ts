@@ -22,6 +22,8 @@ export interface WorkTaker extends Pick<Taker, "workerId" | "description" | "lea
   readonly isCongested?: boolean;
   /** Whether the worker also takes the jobs that were on their way when its room shrank. Releasing them would let later ones overtake them. */
   readonly takesSurplus?: boolean;
+  /** Whether a job that was lost on its way counts as an attempt. Later jobs may pass it, so an ordered consumer must not take it for a first delivery. */
+  readonly countsUnreceived?: boolean;
   /** The jobs that the worker still has from an earlier connection with the same id, each lease and job once. Its other jobs are released. */
   readonly held?: readonly LeasedOffsets[];
   /** A link was opened, or a partition has a new leader. Settlements that are made now reach the leader before any credit. */
@@ -107,7 +109,7 @@ class RelayedWork implements Work {
     this.#settlements = new Settlements((partition) => this.#links.toLeader(partition));
     this.#held = new HeldJobs({
       revoke: (jobs, why) => this.#isOpen && taker.revoke(jobs, why),
-      giveBack: (jobs, outcome) => this.#giveBack(jobs, outcome),
+      giveBack: (jobs, outcome) => this.#giveBack(jobs, taker.countsUnreceived === true ? "retry" : outcome),
     });
     // The result for a partition that does not exist would wait for its leader for ever.
     const partitions = routing.view.topic(group.topic)?.partitions ?? 0;
@@ -263,7 +265,7 @@ class RelayedWork implements Work {
     // A lease that was long on its way may have ended. One of an overdue leader may find its room taken.
     const isValid = !this.#held.hasEndedUnreceived(lease) && link.isConfirmed(nowMs);
     const isRefused = taker.takesSurplus === true ? !this.#isOpen : !this.#isOpen || lease.offsets.length > taker.room;
-    if (!isValid || isRefused) return this.#giveBack(lease, "release");
+    if (!isValid || isRefused) return this.#giveBack(lease, !isValid && taker.countsUnreceived === true ? "retry" : "release");
     this.#held.add(lease, link);
     this.#links.served(link, lease);
     this.#outflow.sent(lease.offsets.length, lease.records.length);

@@ -169,3 +169,19 @@ test("a failover flags no backlog without consumers, and begins the time of x-ex
     await queue.on(broker).count(call);
     await scenario.until(() => !queue.exists, 2 * SECOND_MS);
   }));
+
+test("a message that was lost on its way to the consumer's broker is marked as redelivered, because later ones may pass it", () =>
+  Scenario.run(async (scenario) => {
+    const queue = await ScenarioQueue.declare(scenario, "q");
+    const { leader = assert.fail(), followers } = queue;
+    const consumer = await queue.consume(followers[0], { prefetch: 2, handle: async () => "ack" });
+    await scenario.sleep(SECOND_MS);
+    const link = scenario.network.link(leader.machine.name, followers[0].machine.name);
+    link.block("all");
+    await queue.publish(numbers(6), { through: leader });
+    await scenario.sleep(100);
+    scenario.network.faults.reset(link.to, link.from);
+    link.unblock();
+    await scenario.until(() => new Set(consumer.values).size === 6);
+    assert.deepEqual(valuesOf(consumer.seen.filter(({ redelivered }) => !redelivered)), [2, 3, 4, 5], `${consumer.values}`);
+  }));

@@ -37,6 +37,7 @@ export interface WorkerUser {
 export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
   readonly workerId: string;
   readonly leaseMs = amqpLimits.leaseMs;
+  readonly countsUnreceived = true;
   readonly work: Work;
   readonly #queue: QueueLeaders;
   readonly #user: WorkerUser;

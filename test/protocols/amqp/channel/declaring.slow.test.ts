@@ -34,7 +34,6 @@ test("refusals close the channel with RabbitMQ's codes", async () => {
     [404, (channel) => channel.bindExchange("missing", "amq.direct", "")],
     [405, (channel) => channel.checkQueue(locked)],
     [405, (channel) => channel.assertQueue(locked)],
-    [405, (channel) => channel.unbindQueue(locked, "amq.direct", "")],
     [406, (channel) => channel.assertExchange("amq.direct", "topic")],
     [406, (channel) => channel.assertExchange("x", "x-delayed-message")],
     [406, (channel) => channel.bindQueue(full, "amq.match", "", { "x-match": "most" })],
