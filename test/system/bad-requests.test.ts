@@ -26,6 +26,7 @@ const settings = {
   segment_age_ms: 0,
   flush_interval_ms: 5,
   batch_bytes_max: 2 << 20,
+  record_bytes_max: 1 << 20,
   ...compaction,
 };
 const at = { topic: TOPIC, partition: 0 };
@@ -126,7 +127,7 @@ const UNCHECKED = [
   /^(name_prefix|contains|((topics\[0\]\.)?records\[0\]|schedule)\.headers\[0\]\.key|schedule\.(next_ms|problem))$/,
 ];
 
-const SET_BY_BROKER = /^topic\.partition_states/;
+const SET_BY_BROKER = /^topic\.(partition_states|amqp_queue)/;
 /** An update ignores fields that are not in its mask. */
 const isIgnored = (method: string, field: string): boolean => method.endsWith("UpdateTopic") && field === "topic.replicas";
 

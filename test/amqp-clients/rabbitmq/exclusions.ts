@@ -53,6 +53,8 @@ const INTENDED: Table = {
     method.kind === "basic.publish" &&
     content?.properties.expiration === "0" &&
     (model.channel(channel).mode === "tx" || model.queues.get(method.routingKey)?.ready !== 0),
+  "Quire sends a dead letter again if its target refuses it. RabbitMQ's classic queues drop it.": ({ argument, isChained }) =>
+    isChained && argument("x-overflow")?.startsWith("reject") === true,
   "A transaction is atomic in Quire. RabbitMQ commits the part that a full queue does not refuse.": ({ argument, hasTransactions }) =>
     hasTransactions && argument("x-overflow")?.startsWith("reject") === true,
 };
