@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { tableOfJson } from "../../../src/base/amqp/table-json.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 import { call, type ScenarioConsumer, ScenarioQueue } from "./stored-queue-support.js";
@@ -137,4 +138,12 @@ test("an acknowledgement lingers at the leader only while nobody waits for it", 
         await scenario.sleep(SETTLED_MS);
       }
     }
+  }));
+
+test("a client's declaration of a queue with a TTL is answered when the queue has a leader", () =>
+  Scenario.run(async ({ brokers: [{ routing = assert.fail() } = assert.fail()] }) => {
+    const spec = { vhost: "/", name: "q", durable: true, exclusive: false, autoDelete: false, arguments: tableOfJson({ "x-message-ttl": 1 }) };
+    await routing.amqp.topology.declareQueue(spec, { call, connection: { id: "c", closed: call.signal } });
+    const { replicaSetId } = routing.view.partition({ topic: "q", partition: 0 }) ?? assert.fail();
+    assert.notEqual(routing.view.leader(replicaSetId), undefined);
   }));

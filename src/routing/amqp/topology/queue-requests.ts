@@ -72,7 +72,9 @@ async function create(known: KnownTopology, spec: AmqpQueueSpec, by: TopologyCal
   if (queue === undefined) throw amqpQueueNotFound(spec);
   // The partition of a new queue has no leader yet, and a restored group is paused.
   const isEmpty = existing !== undefined || (isChanged && "mayNameTopic" in topic);
-  return isEmpty ? { queue, counts: EMPTY } : await touch(queue, by);
+  // A TTL counts from the leader's acceptance, so the first election would prolong it. Other queues need not delay the client's next declaration.
+  const needsLeader = by.connection !== undefined && queue.rules.messageTtlMs !== undefined;
+  return isEmpty && !needsLeader ? { queue, counts: EMPTY } : await touch(queue, by);
 }
 
 /** Checks the permissions on a topic that exists. */
