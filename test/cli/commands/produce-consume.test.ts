@@ -146,9 +146,9 @@ test("produce --records copies the records that consume --json prints, with thei
 
 test("a line that is too long ends produce, after a report of the records that were sent", async () => {
   cluster.createTopic("endless-line", 1);
-  const { code, stderr } = await quire(["produce", "endless-line"], { input: `first\n${"x".repeat(4_000_000)}` });
+  const { code, stderr } = await quire(["produce", "endless-line"], { input: `first\n${"x".repeat(20_000_000)}` });
   assert.equal(code, 2);
-  assert.match(stderr, /^1 record acknowledged [^\n]*\nquire: line 2 is longer than 3 MiB; only line 1 was sent\.[^\n]*\n$/);
+  assert.match(stderr, /^1 record acknowledged [^\n]*\nquire: line 2 is longer than 18 MiB; only line 1 was sent\.[^\n]*\n$/);
 });
 
 test("a line that is too large for a record does not stop the next ones", async () => {

@@ -23,7 +23,13 @@ async function backlog(context: TestContext, cacheBytes: number) {
 
 function readerOf(context: TestContext, cluster: CompactedCluster, cacheBytes: number) {
   const cache = new BatchCache(cacheBytes);
-  const services = { cache, chunks: new ChunkCache(recordCodec), records: recordCodec, clock: cluster.clock } as unknown as QueueServices;
+  const services = {
+    cache,
+    chunks: new ChunkCache(recordCodec),
+    records: recordCodec,
+    clock: cluster.clock,
+    view: { ready: false },
+  } as unknown as QueueServices;
   const batches = new JobBatches(cluster.leader, new QueueState(), services, { write: () => assert.fail("no step is expected") });
   const assertLoads = async (offset: number): Promise<void> => {
     const batch = (await batches.load(offset)) ?? assert.fail("no batch");
