@@ -155,3 +155,17 @@ test("with logins, the first request of a connection may be large, and one witho
   await assert.rejects(append(), { status: "UNAUTHENTICATED" });
   assert.equal((await append(secured.adminTls.keyFile, secured.adminTls.certFile)).records[0].offset, 0);
 });
+
+// Compression runs on real threads, which simulated time does not wait for.
+test("a compressed large record reaches a reader with a filter, and a worker", async () => {
+  const { other } = await create("compressed");
+  await using quire = await connect({ brokers: [other], compression: "lz4" });
+  const topic = quire.topic("compressed", { serializer: bytes });
+  const value = Buffer.alloc(LARGE_BYTES, "abc");
+  await topic.send(value, { key: "a" });
+  const received: string[] = [];
+  for await (const record of topic.read({ from: "earliest", to: "latest", filter: { key: "a" } })) received.push(digest(record.value));
+  await topic.work("workers", (job) => void received.push(digest(job)));
+  await until(() => received.length === 2);
+  assert.deepEqual(received, [digest(value), digest(value)]);
+});

@@ -102,9 +102,8 @@ test("a topic that does not ask keeps its limit, the refusal names the setting, 
     assert.deepEqual(await digestsIn(topic, { filter: { where: "missing IS NULL" } }), [digest(value)]);
   }));
 
-test("a compressed large record passes a transaction, a filter and a worker, and becomes a whole dead letter", () =>
-  Scenario.run(async (scenario) => {
-    const client = await scenario.connect({ compression: "lz4" });
+test("a large record passes a transaction, a filter and a worker, and becomes a whole dead letter", () =>
+  Scenario.run(async (scenario, client) => {
     const topic = rawOf(client);
     const value = Buffer.alloc(LARGE_BYTES, "abc");
     await client.quire.transaction((tx) => tx.send(topic, value, { key: "a" }));

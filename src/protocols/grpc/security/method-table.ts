@@ -230,7 +230,13 @@ const AmqpService = {
   DeclareAmqpObject: changesAmqp,
   DeleteAmqpObject: changesAmqp,
   PurgeAmqpQueue: { ...changesAmqp, change: ({ vhost, name }) => ({ vhost: shortened(vhost), name: shortened(name) }) },
-  ImportDefinitions: { ...altersCluster, usesSession: true, carriesSecret: ({ json }) => /"password(_hash)?"\s*:\s*"[^"]/.test(json) },
+  // The definitions may contain passwords. The handler records each change.
+  ImportDefinitions: {
+    ...altersCluster,
+    usesSession: true,
+    change: ({ vhost, dryRun }) => (dryRun ? undefined : { vhost: shortened(vhost) }),
+    carriesSecret: ({ json }) => /"password(_hash)?"\s*:\s*"[^"]/.test(json),
+  },
 } satisfies ServiceRows<services.AmqpService>;
 
 const QueuePeerService = {
