@@ -49,10 +49,13 @@ const INTENDED: Table = {
     argument("x-queue-type") === "quorum" && argument("x-overflow")?.startsWith("reject") === true,
   "Requeued messages return to their place in quorum queues too. With one unacknowledged message, the order is the same.": (each) =>
     each.takes && each.queue?.isQuorum === true && mayHoldSeveral(each),
-  "Quire expires a message on time, and RabbitMQ only at the head of its queue.": ({ method, content, model, channel }) =>
-    method.kind === "basic.publish" &&
-    content?.properties.expiration === "0" &&
-    (model.channel(channel).mode === "tx" || model.queues.get(method.routingKey)?.ready !== 0),
+  "Quire expires a message on time, and RabbitMQ only at the head of its queue. A requeue can put it behind a held or more urgent one.": (each) => {
+    const { method, content, model, channel } = each;
+    if (method.kind !== "basic.publish" || content?.properties.expiration !== "0") return false;
+    const queue = model.queues.get(method.routingKey);
+    const hasHeld = model.channels.some(({ held }) => held.some((message) => message.queue === method.routingKey));
+    return model.channel(channel).mode === "tx" || queue?.ready !== 0 || hasHeld || rulesOf(queue).priorityMax > 0;
+  },
   "Quire sends a dead letter again if its target refuses it. RabbitMQ's classic queues drop it.": ({ argument, isChained }) =>
     isChained && argument("x-overflow")?.startsWith("reject") === true,
   "A transaction is atomic in Quire. RabbitMQ commits the part that a full queue does not refuse.": ({ argument, hasTransactions }) =>
