@@ -19,7 +19,7 @@ stageTest(SURVIVES, (stage) => {
 for (const QUEUE_TYPE of ["classic", "quorum"]) {
   stageTest(`results, retries, countdowns and remote control work with ${QUEUE_TYPE} queues`, async (stage) => {
     const { worker, call } = celery(stage, { QUEUE_TYPE, BACKEND: "rpc" });
-    await stage.until("the worker is ready", () => worker.events("ready").length > 0);
+    await stage.until("the worker is ready", () => worker.events("started").length > 0);
     assert.equal(await call("features").finish(), "result 5\nretries 2\nwaited True\npongs 1");
   });
 }

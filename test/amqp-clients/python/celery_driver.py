@@ -31,7 +31,7 @@ def say(*words):
     sys.stdout.write(" ".join(map(str, words)) + "\n")
 
 
-signals.worker_ready.connect(lambda **_: say("ready"), weak=False)
+signals.worker_ready.connect(lambda **_: say("started"), weak=False)
 
 
 @app.task(name="note", bind=True, ignore_result=True)
