@@ -1,3 +1,5 @@
+// The tests of this folder share a process. Its young generation must not grow before those that measure memory.
+import "./memory.js";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PROTOCOL_HEADER } from "../../src/protocols/amqp/codec/frames.js";
