@@ -78,3 +78,6 @@ export const LARGE_RECORDS_LEVEL = 9;
 
 /** Virtual hosts, exchanges and queues of AMQP in the metadata, the rules of their queue groups, and the messages between brokers about temporary queues. */
 export const AMQP_LEVEL = 9;
+
+/** The mappings of MQTT names in the metadata, sessions and retained messages in partitions, and the messages between brokers about them. */
+export const MQTT_LEVEL = 9;

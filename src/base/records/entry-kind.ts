@@ -33,5 +33,9 @@ export const EntryKind = {
   kafkaGroupSteps: 16,
   /** Changes to Kafka's transactional ids in a coordinator of transactions. From feature level 7 on. */
   transactionalIds: 17,
+  /** Changes to the MQTT sessions of a coordinator. From feature level 9 on. */
+  mqttSteps: 18,
+  /** Changes to the retained MQTT messages of a partition. From feature level 9 on. */
+  retainedMessages: 19,
 } as const;
 export type EntryKindCode = (typeof EntryKind)[keyof typeof EntryKind];

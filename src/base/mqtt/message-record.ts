@@ -1,0 +1,138 @@
+/** Converts between MQTT messages and records. docs/mqtt.md lists the headers. */
+import { isUtf8 } from "node:buffer";
+import { limits } from "../limits.js";
+import { type Message, type MessageProperties, NO_PROPERTIES, type Qos, type StoredMessage, type UserProperty } from "./message.js";
+import { nameProblem, sizeProblem } from "./names.js";
+
+interface Header {
+  readonly key: string;
+  readonly value: Buffer;
+}
+
+export interface MessageRecord {
+  readonly key: Buffer;
+  readonly value: Buffer;
+  readonly headers: readonly Header[];
+  readonly timestampMs: number;
+}
+
+/** A record of any protocol. */
+export interface ReadRecord extends Pick<MessageRecord, "headers" | "timestampMs"> {
+  readonly key: Buffer | undefined;
+  readonly value: Buffer | undefined;
+}
+
+export const MqttHeader = {
+  qos: "mqtt-qos",
+  retain: "mqtt-retain",
+  clientId: "mqtt-client-id",
+  format: "mqtt-payload-format",
+  expiry: "mqtt-expiry-seconds",
+  contentType: "mqtt-content-type",
+  responseName: "mqtt-response-topic",
+  correlationData: "mqtt-correlation-data",
+  /** The remaining user properties, as a JSON list of pairs. */
+  moreProperties: "mqtt-user-properties",
+} as const;
+
+const STRING_BYTES_MAX = 0xffff;
+const EMPTY = Buffer.alloc(0);
+/** Headers that brokers and clients act on. A device must not set them through a user property. */
+const RESERVED = /^(mqtt|amqp|quire)-/;
+
+const header = (key: string, text: string): Header => ({ key, value: Buffer.from(text) });
+const QOS_HEADERS = [header(MqttHeader.qos, "0"), header(MqttHeader.qos, "1"), header(MqttHeader.qos, "2")] as const;
+const RETAIN_HEADER = header(MqttHeader.retain, "true");
+
+/** The record shares the payload's memory. */
+export function recordOfMessage({ name, payload, qos, retain, properties }: Message, clientId: string, timestampMs: number): MessageRecord {
+  const headers = [QOS_HEADERS[qos], header(MqttHeader.clientId, clientId)];
+  if (retain) headers.push(RETAIN_HEADER);
+  if (properties !== NO_PROPERTIES) addProperties(headers, properties);
+  return { key: Buffer.from(name), value: payload, headers, timestampMs };
+}
+
+function addProperties(headers: Header[], { isUtf8, expirySeconds, contentType, responseName, correlationData, user = [] }: MessageProperties): void {
+  if (isUtf8 !== undefined) headers.push(header(MqttHeader.format, isUtf8 ? "1" : "0"));
+  if (expirySeconds !== undefined) headers.push(header(MqttHeader.expiry, String(expirySeconds)));
+  if (contentType !== undefined) headers.push(header(MqttHeader.contentType, contentType));
+  if (responseName !== undefined) headers.push(header(MqttHeader.responseName, responseName));
+  if (correlationData !== undefined) headers.push({ key: MqttHeader.correlationData, value: correlationData });
+  for (const [at, [name, value]] of user.entries()) {
+    if (headers.length === limits.headersPerRecord - 1 || name === "" || RESERVED.test(name)) {
+      headers.push(header(MqttHeader.moreProperties, JSON.stringify(user.slice(at))));
+      return;
+    }
+    headers.push(header(name, value));
+  }
+}
+
+/** Returns an upper bound of the record's size in a batch. */
+export function bytesOfRecord({ key, value, headers }: MessageRecord): number {
+  let bytes = 32 + key.length + value.length;
+  for (const each of headers) bytes += 12 + Buffer.byteLength(each.key) + each.value.length;
+  return bytes;
+}
+
+/** Returns undefined if the key is no name. Leaves out headers that MQTT cannot carry, because a client must disconnect at an invalid string. */
+export function messageOfRecord({ key, value: payload = EMPTY, headers, timestampMs }: ReadRecord, offset: number): StoredMessage | undefined {
+  const name = key && textOf(key);
+  if (name === undefined || (nameProblem(name) ?? sizeProblem(name)) !== undefined) return undefined;
+  let qos: Qos = 1;
+  let retain = false;
+  let clientId = "";
+  let properties: ReadProperties | undefined;
+  for (const { key, value } of headers) {
+    if (key === MqttHeader.qos) qos = qosOf(value);
+    else if (key === MqttHeader.clientId) clientId = value.toString();
+    else if (key === MqttHeader.retain) retain = isTrue(value);
+    else {
+      properties ??= {};
+      readProperty(properties, key, value);
+    }
+  }
+  return { name, payload, qos, retain, properties: properties ?? NO_PROPERTIES, clientId, offset, timestampMs };
+}
+
+type ReadProperties = { -readonly [Name in Exclude<keyof MessageProperties, "user">]?: MessageProperties[Name] } & { user?: UserProperty[] };
+
+function readProperty(into: ReadProperties, key: string, value: Buffer): void {
+  if (key === MqttHeader.correlationData) into.correlationData = value.length <= STRING_BYTES_MAX ? value : undefined;
+  else if (key === MqttHeader.format) into.isUtf8 = isTrue(value);
+  else if (key === MqttHeader.moreProperties) for (const pair of pairsOf(value)) addUserProperty(into, pair);
+  else {
+    const text = textOf(value);
+    if (text === undefined) return;
+    if (key === MqttHeader.expiry) into.expirySeconds = /^\d+$/.test(text) ? Math.min(Number(text), 0xffff_ffff) : undefined;
+    else if (key === MqttHeader.contentType) into.contentType = text;
+    else if (key === MqttHeader.responseName) into.responseName = nameProblem(text) === undefined ? text : undefined;
+    else if (isText(key)) addUserProperty(into, [key, text]);
+  }
+}
+
+function addUserProperty(into: ReadProperties, pair: UserProperty): void {
+  into.user ??= [];
+  into.user.push(pair);
+}
+
+function pairsOf(json: Buffer): UserProperty[] {
+  try {
+    const list: unknown = JSON.parse(json.toString());
+    return Array.isArray(list) ? list.filter((pair) => Array.isArray(pair) && pair.length === 2 && pair.every(isText)) : [];
+  } catch {
+    // Any writer of the topic can set the header.
+    return [];
+  }
+}
+
+const qosOf = (value: Buffer): Qos => (value.length !== 1 ? 1 : value[0] === 0x30 ? 0 : value[0] === 0x32 ? 2 : 1);
+
+const isTrue = (value: Buffer): boolean => value.length <= 4 && ["true", "1"].includes(value.toString());
+
+const isText = (text: unknown): boolean => typeof text === "string" && Buffer.byteLength(text) <= STRING_BYTES_MAX && !/\0|\p{Surrogate}/u.test(text);
+
+function textOf(bytes: Buffer): string | undefined {
+  if (bytes.length > STRING_BYTES_MAX) return undefined;
+  const text = bytes.toString();
+  return text.includes("\0") || (text.includes("\ufffd") && !isUtf8(bytes)) ? undefined : text;
+}

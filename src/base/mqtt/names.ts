@@ -1,0 +1,64 @@
+/** MQTT's topic names and topic filters (section 4.7 of both standards). Quire calls them names and filters, because a topic is a log. */
+import { mqttLimits } from "./mqtt-limits.js";
+
+const SHARE = "$share/";
+
+/** Returns why a text is no name by the standard, or undefined. */
+export function nameProblem(name: string): string | undefined {
+  if (name === "") return "is empty";
+  return /[+#\0]/.test(name) ? "contains +, # or NUL" : undefined;
+}
+
+/** Returns why a text is no filter by the standard, or undefined. Accepts `$share/GROUP/FILTER`. */
+export function filterProblem(text: string): string | undefined {
+  if (text.includes("\0")) return "contains NUL";
+  if (isShared(text) && !/^\$share\/[^/+#]+\//.test(text)) return "must have the form $share/GROUP/FILTER, without + or # in GROUP";
+  const filter = withoutShare(text);
+  if (filter === "") return "is empty";
+  if (/[^/][+#]|\+[^/]/.test(filter)) return "has a wildcard that is not a whole level";
+  return /#./s.test(filter) ? "has # before its end" : undefined;
+}
+
+/** Returns why a name or a filter exceeds Quire's limits, or undefined. */
+export function sizeProblem(text: string): string | undefined {
+  const { nameBytes, nameLevels } = mqttLimits;
+  if (text.length < nameLevels) return undefined;
+  const bytes = Buffer.byteLength(text);
+  if (bytes > nameBytes) return `has ${bytes} bytes; the limit is ${nameBytes}`;
+  const levels = text.split("/").length;
+  return levels > nameLevels ? `has ${levels} levels; the limit is ${nameLevels}` : undefined;
+}
+
+export const isShared = (filter: string): boolean => filter.startsWith(SHARE);
+
+/** Returns FILTER of `$share/GROUP/FILTER`, and other filters unchanged. The functions below take filters in this form. */
+export const withoutShare = (filter: string): string => (isShared(filter) ? filter.slice(filter.indexOf("/", SHARE.length) + 1) : filter);
+
+export const hasWildcard = (filter: string): boolean => filter.endsWith("#") || filter.includes("+");
+
+/** A filter that begins with a wildcard matches no name that begins with `$`. */
+const hides = (filter: string, other: string): boolean => other.startsWith("$") && (filter.startsWith("#") || filter.startsWith("+"));
+
+/** Whether `filter` matches a name, or every name that another filter matches. */
+export function covers(filter: string, nameOrFilter: string): boolean {
+  if (hides(filter, nameOrFilter)) return false;
+  const [outer, inner] = [filter.split("/"), nameOrFilter.split("/")];
+  for (const [at, level] of outer.entries()) {
+    if (level === "#") return true;
+    const other = inner[at];
+    if (other === undefined || other === "#" || (level !== "+" && level !== other)) return false;
+  }
+  return outer.length === inner.length;
+}
+
+/** Whether some name matches both filters. */
+export function overlap(a: string, b: string): boolean {
+  if (hides(a, b) || hides(b, a)) return false;
+  const [left, right] = [a.split("/"), b.split("/")];
+  for (let at = 0; at < Math.max(left.length, right.length); at++) {
+    const [one, other] = [left[at], right[at]];
+    if (one === "#" || other === "#") return true;
+    if (one === undefined || other === undefined || (one !== other && one !== "+" && other !== "+")) return false;
+  }
+  return true;
+}
