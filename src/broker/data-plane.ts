@@ -84,7 +84,7 @@ export class LocalDataPlane implements DataPlane {
   readonly kafkaGroups: LocalKafkaGroups;
   readonly traffic = new TrafficCounters();
   readonly pace: ReadPace;
-  readonly #partitions: ServedPartitions;
+  readonly partitions: ServedPartitions;
   readonly #watch: PartitionWatch;
   readonly #deadlines: Deadlines;
   readonly #inflight: InflightBytes;
@@ -99,12 +99,12 @@ export class LocalDataPlane implements DataPlane {
   constructor(options: DataPlaneOptions) {
     const { view, replicaOf, clock, hasRoom, hasRoomAt, recordBytesMax, batchBytesMax, inflightBytesMax, fetchWaitersMax, groups, metrics } = options;
     this.leaderships = new ModuleLeaderships(options, installedModules);
-    this.#partitions = new ServedPartitions(view, replicaOf);
+    this.partitions = new ServedPartitions(view, replicaOf);
     this.#watch = new PartitionWatch(view, replicaOf);
     this.#deadlines = new Deadlines(clock);
     this.pace = new ReadPace(clock);
     this.#inflight = new InflightBytes(inflightBytesMax, clock);
-    this.#confirm = { partitions: this.#partitions, deadlines: this.#deadlines, confirmMsMax: CONFIRM_MS_MAX };
+    this.#confirm = { partitions: this.partitions, deadlines: this.#deadlines, confirmMsMax: CONFIRM_MS_MAX };
     this.#list = { ...this.#confirm, times: new RecordTimes(options.records, clock) };
     const logger = options.logger.child({ part: "queues" });
     const chunks = new ChunkCache(options.records);
@@ -112,7 +112,7 @@ export class LocalDataPlane implements DataPlane {
       ...options,
       chunks,
       logger,
-      partitions: this.#partitions,
+      partitions: this.partitions,
       deadlines: this.#deadlines,
       traffic: this.traffic,
       checkRoom: (at, bytes, replica) => checkRoom(this.#produce, at, bytes, replica),
@@ -198,10 +198,10 @@ export class LocalDataPlane implements DataPlane {
 
   /** Deletes the records of expired segments, except those that queue groups still need. Resolves with the resulting log start offset. */
   async expire(at: TopicPartition, segments: readonly SegmentInfo[]): Promise<Offset> {
-    const { replica } = this.#partitions.serving(at);
+    const { replica } = this.partitions.serving(at);
     const before = await this.queues.beforeRetention(replica, segments);
     // The topic may have been deleted and created again meanwhile, and the offset means nothing in the new one.
-    if (this.#partitions.serving(at).replica !== replica) return replica.logStartOffset;
+    if (this.partitions.serving(at).replica !== replica) return replica.logStartOffset;
     return await trim({ ...this.#confirm, timeoutMs: CONFIRM_MS_MAX }, at, before);
   }
 
@@ -221,7 +221,7 @@ export class LocalDataPlane implements DataPlane {
   /** Refuses all further requests, and wakes those that wait for records, for the disk or for the cluster metadata. Call this before the replicas stop. */
   close(): void {
     const why = new QuireError("SHUTTING_DOWN", "this broker is shutting down; its partitions move to other brokers", { retryAfterMs: 100 });
-    this.#partitions.close(why);
+    this.partitions.close(why);
     this.queues.close(why);
     this.transactions.close();
     this.kafkaGroups.close();

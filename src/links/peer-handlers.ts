@@ -37,6 +37,10 @@ export interface OwnStatistics {
   history(query: HistoryQuery): readonly SubjectValues[];
 }
 
+interface PipeServer {
+  accept(pipe: OpenBytePipe): void;
+}
+
 /** The components that answer other brokers. Each function returns undefined until this broker belongs to a cluster. */
 export interface PeerHandlersOptions {
   readonly formation: FormationHandler;
@@ -51,7 +55,8 @@ export interface PeerHandlersOptions {
   readonly completeness: () => { report(ids: readonly ReplicaSetId[]): CompletenessReport } | undefined;
   readonly moves: () => Pick<MoveReporter, "report"> | undefined;
   readonly statistics: () => OwnStatistics | undefined;
-  readonly relay?: () => { accept(pipe: OpenBytePipe): void } | undefined;
+  readonly relay?: () => PipeServer | undefined;
+  readonly mqttLines?: () => PipeServer | undefined;
   readonly peers: Pick<GrpcFormationPeers, "forwardRegister">;
 }
 
@@ -100,12 +105,14 @@ export function createPeerHandlers(options: PeerHandlersOptions): Handlers<PeerS
     ReportStatistics: (_call, done) => answer(done, () => statisticsOf(options).report()),
     ReportPartitions: (call, done) => answer(done, async () => ({ partitions: statisticsOf(options).partitions(call.request) })),
     ReportHistory: (call, done) => answer(done, async () => ({ subjects: statisticsOf(options).history(call.request) })),
-    Relay(call) {
-      const relay = options.relay?.();
-      if (relay === undefined) call.emit("error", toServiceError(notInCluster()));
-      else relay.accept(acceptedPipe(call));
-    },
+    Relay: (call) => servePipe(call, options.relay?.()),
+    MqttPipe: (call) => servePipe(call, options.mqttLines?.()),
   };
+}
+
+function servePipe(call: Parameters<typeof acceptedPipe>[0], server: PipeServer | undefined): void {
+  if (server === undefined) call.emit("error", toServiceError(notInCluster()));
+  else server.accept(acceptedPipe(call));
 }
 
 function answer<Response>(done: grpc.sendUnaryData<Response>, work: () => Promise<Response>): void {

@@ -1,4 +1,4 @@
-/** Carries the relay of temporary AMQP queues as streams of the method `Relay`. */
+/** Carries pipes of bytes as streams: `Relay` for temporary AMQP queues, and `MqttPipe`. */
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 import type { OpenBytePipe } from "../base/byte-pipe.js";
 import { QuireError } from "../base/errors.js";
@@ -10,9 +10,9 @@ const pipeEnded = (): QuireError => new QuireError("BROKER_UNREACHABLE", "the ot
 
 /** Both directions carry large messages, so `streams` needs a small window (src/wire/README.md, "One direction"). */
 export const dialledPipe =
-  (streams: Pick<BrokerStreams<BrokerInfo>, "open">, to: BrokerInfo): OpenBytePipe =>
+  (streams: Pick<BrokerStreams<BrokerInfo>, "open">, to: BrokerInfo, method: "Relay" | "MqttPipe"): OpenBytePipe =>
   (events) => {
-    const stream = streams.open(to, peerService.Relay, { receive: ({ data }) => events.receive(data), ended: (error) => events.ended(error ?? pipeEnded()) });
+    const stream = streams.open(to, peerService[method], { receive: ({ data }) => events.receive(data), ended: (error) => events.ended(error ?? pipeEnded()) });
     return { send: (data, sent) => stream.send({ data }, sent), close: () => stream.cancel() };
   };
 

@@ -66,6 +66,7 @@ export type PeerService = {
   readonly ReportStatistics: UnaryMethod<Empty, BrokerReport>;
   readonly ReportPartitions: UnaryMethod<PartitionsQuery, { readonly partitions: readonly PartitionReport[] }>;
   readonly ReportHistory: UnaryMethod<HistoryQuery, { readonly subjects: readonly SubjectValues[] }>;
+  readonly MqttPipe: BidiMethod<RelayChunk, RelayChunk>;
   readonly Relay: BidiMethod<RelayChunk, RelayChunk>;
 };
 

@@ -70,9 +70,9 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const peerStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view });
   // Separate connections, so that the streams of one client cannot block or break those that this broker shares among all its clients.
   const tunnelStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
-  // The relay of temporary queues fills both directions too.
+  // The pipes of AMQP and MQTT fill both directions too.
   const relayStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
-  const routing = createRequestRouting(context, { view, controlPlane, dataPlane, coordinator, peerStreams, relayStreams });
+  const routing = createRequestRouting(context, { view, replicas, controlPlane, dataPlane, coordinator, peerStreams, relayStreams });
   observer?.routed?.(routing);
   const statistics = createStatistics(context, { view, replicas, dataPlane, routing, clientServer: () => clientServer });
   const guards = createClientGuards(context, routing);
@@ -164,6 +164,7 @@ export class BrokerNode {
       () => dataPlane.close(),
       async () => void (await Promise.all([clientServer.stop(STREAM_GRACE_MS), this.#listeners.stop(STREAM_GRACE_MS)])),
       () => this.parts.routing.amqp.temporary.close(),
+      () => this.parts.routing.mqtt.close(),
       () => this.parts.routing.writer.close(),
       () => peerStreams.close(),
       () => tunnelStreams.close(),

@@ -148,6 +148,7 @@ const partsForPeers = (node: () => BrokerNode | undefined): Omit<PeerHandlersOpt
   completeness: () => node()?.parts.controlPlane.completeness,
   moves: () => node()?.parts.controlPlane.moveReporter,
   relay: () => node()?.parts.routing.amqp.temporary,
+  mqttLines: () => node()?.parts.routing.mqtt.lines,
   statistics: () => node()?.parts.statistics.forPeers,
 });
 

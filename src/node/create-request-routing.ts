@@ -9,11 +9,14 @@ import { GrpcRemoteBroker } from "../protocols/grpc/grpc-remote-broker.js";
 import { grpcWorkChannels } from "../protocols/grpc/relay/grpc-work-channel.js";
 import { ProduceRelay } from "../protocols/grpc/relay/produce-relay.js";
 import { SubscribeRelay } from "../protocols/grpc/relay/subscribe-relay.js";
+import type { ReplicaManager } from "../replica/replica-ports.js";
 import { createRouting, type Routing } from "../routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { ControlPlane } from "./create-control-plane.js";
+import { recordCodec } from "./record-codec.js";
 
 interface RequestRoutingParts {
+  readonly replicas: Pick<ReplicaManager, "get">;
   readonly view: LocalView;
   readonly controlPlane: ControlPlane;
   readonly dataPlane: LocalDataPlane;
@@ -26,7 +29,7 @@ interface RequestRoutingParts {
 const LEADER_WAIT_MS_MAX = 3_000;
 
 /** Creates the routing, which answers each request on this broker or forwards it to the broker in charge. */
-export function createRequestRouting({ config, disk, peerClient, ports, metrics }: BrokerContext, parts: RequestRoutingParts): Routing {
+export function createRequestRouting({ config, disk, peerClient, ports, metrics, logger }: BrokerContext, parts: RequestRoutingParts): Routing {
   const { view, controlPlane, dataPlane, coordinator } = parts;
   const { clock, random } = ports;
   const calls = new ForwardedCalls(peerClient, view, metrics);
@@ -47,7 +50,14 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics 
       clock,
       time: disk.time,
       administrators: config.auth.administrators,
-      relay: { pipeTo: (broker) => dialledPipe(parts.relayStreams, broker), electionTimeoutMs: config.timing.electionTimeoutMs },
+      relay: { pipeTo: (broker) => dialledPipe(parts.relayStreams, broker, "Relay"), electionTimeoutMs: config.timing.electionTimeoutMs },
+      mqttBroker: {
+        partitions: dataPlane.partitions,
+        records: recordCodec,
+        logger: logger.child({ part: "mqtt" }),
+        replicaOf: (id) => parts.replicas.get(id),
+        pipeTo: (broker) => dialledPipe(parts.relayStreams, broker, "MqttPipe"),
+      },
       random,
       brokerMetrics: metrics,
     },

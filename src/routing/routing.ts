@@ -14,6 +14,8 @@ import { AccessCatchUp } from "./access-catch-up.js";
 import { type AmqpRouting, createAmqpRouting } from "./amqp/amqp-routing.js";
 import type { RelayOptions } from "./amqp/temporary/temporary-parts.js";
 import { Forwarder } from "./forwarder.js";
+import type { MqttBroker } from "./mqtt/mqtt-broker.js";
+import { MqttRouting } from "./mqtt/mqtt-routing.js";
 import type { OperationsAdmin } from "./operations/operations-admin.js";
 import { ProducerIds } from "./producer-ids.js";
 import type { ConnectBroker } from "./remote-broker.js";
@@ -45,12 +47,16 @@ export interface LocalBroker {
   readonly brokerMetrics?: Metrics;
   /** Connects the temporary queues of AMQP with other brokers. */
   readonly relay?: RelayOptions | undefined;
+  /** Absent only in tests that do not use MQTT. */
+  readonly mqttBroker?: MqttBroker;
 }
 
 /** This broker and its access to other brokers: the first argument of most functions in this folder. */
 export interface Routing extends LocalBroker {
   readonly brokerMetrics: Metrics;
   readonly amqp: AmqpRouting;
+  readonly mqtt: MqttRouting;
+  readonly mqttBroker: MqttBroker;
   readonly forwarder: Forwarder;
   readonly feeds: Feeds;
   readonly topicLookup: TopicLookup;
@@ -94,6 +100,10 @@ export function createRouting(
     get amqp() {
       return amqp;
     },
+    get mqtt() {
+      return mqtt as MqttRouting;
+    },
+    mqttBroker: broker.mqttBroker as MqttBroker,
     operationsAdmin: broker.operationsAdmin,
     clock,
     time,
@@ -111,5 +121,6 @@ export function createRouting(
   };
   const producerIds = new ProducerIds(routing);
   const amqp = createAmqpRouting(routing, producerIds);
+  const mqtt = broker.mqttBroker && new MqttRouting(routing);
   return routing;
 }

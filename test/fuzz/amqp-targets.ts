@@ -1,4 +1,6 @@
 /** The parsers of AMQP. */
+
+import { ByteQueue } from "../../src/base/algorithms/byte-queue.js";
 import type { FieldTable } from "../../src/base/amqp/field-table.js";
 import type { MessageProperties } from "../../src/base/amqp/message.js";
 import { encodeTable, readTable } from "../../src/base/amqp/table-codec.js";
@@ -10,7 +12,7 @@ import { readMethod } from "../../src/protocols/amqp/codec/method-codec.js";
 import { METHODS, type MethodKind } from "../../src/protocols/amqp/codec/methods.js";
 import { AmqpException } from "../../src/protocols/amqp/reply-codes.js";
 import { packMessage } from "../../src/routing/amqp/temporary/queue/packed-message.js";
-import { ByteQueue, FrameReader as RelayReader, writeFrame } from "../../src/routing/amqp/temporary/relay/frames.js";
+import { FrameReader as RelayReader, writeFrame } from "../../src/routing/amqp/temporary/relay/frames.js";
 import { encoded, methodFrame, methodOf } from "../support/amqp/raw-client.js";
 import type { Target } from "./target.js";
 

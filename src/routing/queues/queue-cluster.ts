@@ -9,9 +9,9 @@ import { LOAN_MS } from "../../broker/queues/limit-borrower.js";
 import type { QueueCluster } from "../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import { sendDeadLetters } from "../amqp/dead-letters/send-dead-letters.js";
-import { ownSessionCall } from "../amqp/own-call.js";
 import { append, type PlainRecord } from "../append.js";
 import type { Routing } from "../routing.js";
+import { ownSessionCall } from "../streams/own-session-call.js";
 import { createTopic } from "../topics.js";
 import { askController } from "./peer-requests.js";
 

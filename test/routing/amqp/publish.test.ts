@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ownSessionCall } from "../../../src/routing/amqp/own-call.js";
 import { MessageRouter } from "../../../src/routing/amqp/publish.js";
 import type { TopologyView } from "../../../src/routing/amqp/topology-port.js";
+import { ownSessionCall } from "../../../src/routing/streams/own-session-call.js";
 import { exchangeSpec, messageTo } from "../../support/amqp/specs.js";
 
 function route(queues: number, values: number): unknown {

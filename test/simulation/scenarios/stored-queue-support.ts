@@ -3,7 +3,7 @@ import { fieldOf, integerOf } from "../../../src/base/amqp/field-table.js";
 import { tableOfJson } from "../../../src/base/amqp/table-json.js";
 import type { QuireError } from "../../../src/base/errors.js";
 import type { AmqpQueue, Delivery, Disposition, QueueConsumer, Subscription } from "../../../src/routing/amqp/amqp-queue.js";
-import { ownSessionCall } from "../../../src/routing/amqp/own-call.js";
+import { ownSessionCall } from "../../../src/routing/streams/own-session-call.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import type { Scenario } from "./scenario.js";
 

@@ -5,8 +5,8 @@ import { countdown, ownCall } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
 import type { SessionCall } from "../../../security/session-call.js";
 import type { Routing } from "../../routing.js";
+import { ownSessionCall } from "../../streams/own-session-call.js";
 import type { AmqpQueue, Published, Refusals } from "../amqp-queue.js";
-import { ownSessionCall } from "../own-call.js";
 import { copyFor } from "../publish.js";
 import { deadLetterOf, queuesOfCycle } from "./dead-letter-of.js";
 

@@ -1,7 +1,7 @@
 import type { AmqpMessage } from "../../../base/amqp/message.js";
 import type { AmqpName, AmqpQueueSpec, QueueRules } from "../../../base/amqp/topology.js";
+import { ownSessionCall } from "../../streams/own-session-call.js";
 import { NO_REFUSALS, type QueueConsumer } from "../amqp-queue.js";
-import { ownSessionCall } from "../own-call.js";
 import { keyOf, makeReplyName } from "./names/queue-names.js";
 import { MemoryQueue } from "./queue/memory-queue.js";
 import type { TemporaryParts } from "./temporary-parts.js";

@@ -8,7 +8,7 @@ import type { ContentMethod, Method } from "../../../../src/protocols/amqp/codec
 import { replyOf } from "../../../../src/protocols/amqp/reply-codes.js";
 import type { Delivery, DeliverySource, Getter, QueueConsumer, Subscription } from "../../../../src/routing/amqp/amqp-queue.js";
 import { ListedConsumers } from "../../../../src/routing/amqp/listed-consumers.js";
-import { ownSessionCall } from "../../../../src/routing/amqp/own-call.js";
+import { ownSessionCall } from "../../../../src/routing/streams/own-session-call.js";
 import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { recordingLogger } from "../../../support/recording-logger.js";
 

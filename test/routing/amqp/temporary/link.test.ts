@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { ByteQueue } from "../../../../src/base/algorithms/byte-queue.js";
 import type { AmqpMessage } from "../../../../src/base/amqp/message.js";
 import type { BytePipeEvents } from "../../../../src/base/byte-pipe.js";
 import { MIB } from "../../../../src/base/limits.js";
 import { packMessage, unpackMessage } from "../../../../src/routing/amqp/temporary/queue/packed-message.js";
-import { ByteQueue, FrameReader, writeFrame } from "../../../../src/routing/amqp/temporary/relay/frames.js";
+import { FrameReader, writeFrame } from "../../../../src/routing/amqp/temporary/relay/frames.js";
 import { Link } from "../../../../src/routing/amqp/temporary/relay/link.js";
 import type { GuestNotes, OwnerNotes } from "../../../../src/routing/amqp/temporary/relay/notes.js";
 import { type QueueOwner, RemoteQueue } from "../../../../src/routing/amqp/temporary/relay/remote-queue.js";

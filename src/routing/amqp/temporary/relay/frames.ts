@@ -2,7 +2,7 @@
  * The bytes of a link. A frame has two lengths of 32 bits, JSON of the first length, and the headers and bodies of its messages, which have the second length.
  * Frames are cut into chunks at any place.
  */
-import { Fifo } from "../../../../base/algorithms/fifo.js";
+import { ByteQueue } from "../../../../base/algorithms/byte-queue.js";
 import { temporaryLimits } from "../../../../base/amqp/amqp-limits.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { Envelope, PackedMessage } from "../queue/packed-message.js";
@@ -20,34 +20,6 @@ type Layout = readonly [envelope: Envelope, headersBytes: number, bodyBytes: num
 const PREFIX_BYTES = 8;
 
 const bytesOf = (layouts: readonly Layout[]): number => layouts.reduce((sum, [, headersBytes, bodyBytes]) => sum + Math.max(0, headersBytes) + bodyBytes, 0);
-
-/** A queue of bytes, which are not copied before they are taken. */
-export class ByteQueue {
-  readonly #parts = new Fifo<Buffer>();
-  /** The bytes of the first part that are already taken. */
-  #taken = 0;
-  length = 0;
-
-  push(bytes: Buffer): void {
-    if (bytes.length > 0) this.#parts.push(bytes);
-    this.length += bytes.length;
-  }
-
-  /** The queue must have that many bytes. */
-  take(count: number): Buffer {
-    const parts: Buffer[] = [];
-    for (let missing = count; missing > 0; ) {
-      const first = this.#parts.at(0) as Buffer;
-      const part = this.#taken === 0 && first.length <= missing ? first : first.subarray(this.#taken, this.#taken + missing);
-      parts.push(part);
-      missing -= part.length;
-      this.#taken = (this.#taken + part.length) % first.length;
-      if (this.#taken === 0) this.#parts.shift();
-    }
-    this.length -= count;
-    return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts, count);
-  }
-}
 
 export function writeFrame(target: ByteQueue, { id, content, messages }: Frame): void {
   const layouts = messages.map(({ envelope, headers, body }): Layout => [envelope, headers?.length ?? -1, body.length]);

@@ -1,8 +1,8 @@
 import { Fifo } from "../../../../base/algorithms/fifo.js";
 import { temporaryLimits } from "../../../../base/amqp/amqp-limits.js";
 import { unpack } from "../../../../base/amqp/packed.js";
+import { ownSessionCall } from "../../../streams/own-session-call.js";
 import type { Delivery, DeliverySource, Disposition, Subscription } from "../../amqp-queue.js";
-import { ownSessionCall } from "../../own-call.js";
 import type { MemoryQueue } from "../queue/memory-queue.js";
 import { memoryOf, packMessage } from "../queue/packed-message.js";
 import type { OwnerLink } from "./followers.js";

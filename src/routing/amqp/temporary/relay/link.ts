@@ -1,3 +1,4 @@
+import { ByteQueue } from "../../../../base/algorithms/byte-queue.js";
 import { InFlightMap } from "../../../../base/algorithms/in-flight-map.js";
 import { temporaryLimits } from "../../../../base/amqp/amqp-limits.js";
 import { InvariantError } from "../../../../base/assert.js";
@@ -7,7 +8,7 @@ import { NoAnswerError } from "../../../../base/no-answer-error.js";
 import type { Clock } from "../../../../base/ports.js";
 import { fromOutcome, type Outcome, toOutcome } from "../../../peer-outcome.js";
 import type { PackedMessage } from "../queue/packed-message.js";
-import { ByteQueue, type Frame, FrameReader, writeFrame } from "./frames.js";
+import { type Frame, FrameReader, writeFrame } from "./frames.js";
 import type { Note, Protocol } from "./notes.js";
 
 export interface LinkEvents<In extends Protocol> {

@@ -1,0 +1,15 @@
+import type { OpenBytePipe } from "../../base/byte-pipe.js";
+import type { ReplicaSetId } from "../../base/ids.js";
+import type { Logger } from "../../base/ports.js";
+import type { RecordCodec } from "../../broker/formats/record-codec.js";
+import type { ServedPartition, ServedPartitions } from "../../broker/partition/served-partitions.js";
+import type { BrokerInfo } from "../../cluster/view.js";
+
+/** The parts of a broker that only MQTT uses. */
+export interface MqttBroker {
+  readonly partitions: ServedPartitions;
+  readonly records: RecordCodec;
+  readonly logger: Logger;
+  replicaOf(id: ReplicaSetId): ServedPartition["replica"] | undefined;
+  pipeTo(broker: BrokerInfo): OpenBytePipe;
+}

@@ -1,0 +1,31 @@
+import { InvariantError } from "../../base/assert.js";
+import { QuireError } from "../../base/errors.js";
+import { retryDelayMs } from "../../base/retry.js";
+import { awaitView } from "../await-view.js";
+import type { Routing } from "../routing.js";
+
+const DELAYS = { retryDelayMsMin: 20, retryDelayMsMax: 500 };
+
+/** Returns an expected failure, and throws a bug again, which stops the process. */
+export function expected(thrown: unknown): QuireError {
+  if (thrown instanceof QuireError && !(thrown.cause instanceof InvariantError)) return thrown;
+  throw thrown;
+}
+
+/** Waits before the next attempt. A change of the view ends the pause, because it may name a new leader. */
+export const pauseAfter = (routing: Routing, failures: number, signal: AbortSignal): Promise<void> =>
+  awaitView(routing, retryDelayMs(failures, DELAYS, routing.random), signal, () => true);
+
+/** Repeats `attempt` until it succeeds. @throws QuireError the reason of the signal, or a failure that `isFinal` */
+export async function retrying<T>(routing: Routing, signal: AbortSignal, attempt: () => Promise<T>, isFinal?: (error: QuireError) => boolean): Promise<T> {
+  for (let failures = 1; ; failures++) {
+    signal.throwIfAborted();
+    try {
+      return await attempt();
+    } catch (thrown) {
+      const error = expected(thrown);
+      if (isFinal?.(error)) throw error;
+    }
+    await pauseAfter(routing, failures, signal);
+  }
+}
