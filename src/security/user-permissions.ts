@@ -1,9 +1,11 @@
-import { type AccessRule, allows, type Permission, type Permissions, principalsOf } from "../base/access/access.js";
+import { type AccessRule, allows, type Permission, type Permissions, principalsOf, type RuleLists } from "../base/access/access.js";
 import type { Caller } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { limits } from "../base/limits.js";
+import { isShared, withoutShare } from "../base/mqtt/names.js";
 import { onAbort } from "../base/on-abort.js";
 import type { IdentityView } from "../cluster/access-info.js";
+import { allowsName, deniesPartOf, placeholdersOf } from "./name-rules.js";
 import { roleDenials } from "./role-denials.js";
 import { findRules } from "./rule-index.js";
 
@@ -21,19 +23,20 @@ export class UserPermissions implements Permissions {
   readonly #options: UserPermissionsOptions;
   #version = -1;
   /** One list for each of the user's principals that has rules. The array is replaced only when these rules change. */
-  #ruleLists: readonly (readonly AccessRule[])[] = [];
+  #ruleLists: RuleLists = [];
 
   constructor(options: UserPermissionsOptions) {
     this.#options = options;
   }
 
   get rules(): readonly AccessRule[] {
-    return this.#current().flat();
+    return this.ruleLists.flat();
   }
 
   allows(permission: Permission): boolean {
+    if (permission.resource === "mqtt") return this.#allowsName(permission);
     const found: AccessRule[] = [];
-    for (const rules of this.#current()) findRules(rules, permission, found);
+    for (const rules of this.ruleLists) findRules(rules, permission, found);
     return allows(found, permission);
   }
 
@@ -50,10 +53,10 @@ export class UserPermissions implements Permissions {
   watch(changed: () => void): () => void {
     const { access, signal } = this.#options;
     if (signal.aborted) return () => {};
-    let known = this.#current();
+    let known = this.ruleLists;
     const unwatch = access.watch(() => {
-      if (this.#current() === known) return;
-      known = this.#current();
+      if (this.ruleLists === known) return;
+      known = this.ruleLists;
       changed();
     });
     const unlisten = onAbort(signal, unwatch);
@@ -63,19 +66,37 @@ export class UserPermissions implements Permissions {
     };
   }
 
-  #current(): readonly (readonly AccessRule[])[] {
+  get ruleLists(): RuleLists {
     const { access, caller } = this.#options;
     if (access.version === this.#version) return this.#ruleLists;
     this.#version = access.version;
-    const principals = principalsOf(caller.principal, caller.roles ?? access.rolesOf(caller.principal));
-    const ofUnknownRoles = caller.hasUnknownRoles ? roleDenials(access) : [];
-    const lists = [...principals.map((principal) => access.rulesOf(principal)), ofUnknownRoles].filter(({ length }) => length > 0);
+    const lists = ruleListsOf(access, caller);
     if (lists.length !== this.#ruleLists.length || lists.some((rules, at) => rules !== this.#ruleLists[at])) this.#ruleLists = lists;
     return this.#ruleLists;
   }
+
+  #allowsName({ operation, name, clientId = "" }: Permission): boolean {
+    if (operation !== "read" && operation !== "write") return false;
+    const values = placeholdersOf(this.#options.caller.principal, clientId);
+    if (operation === "write" || !isShared(name)) return allowsName(this.ruleLists, operation, name, values);
+    // A member that may not receive some of its group's messages would discard them for all members.
+    return allowsName(this.ruleLists, operation, withoutShare(name), values) && !deniesPartOf(this.ruleLists, withoutShare(name), values);
+  }
 }
 
-function permissionDenied(
+export function ruleListsOf(access: IdentityView, caller: Omit<UserPermissionsOptions["caller"], "address">): RuleLists {
+  const principals = principalsOf(caller.principal, caller.roles ?? access.rolesOf(caller.principal));
+  const ofUnknownRoles = caller.hasUnknownRoles ? roleDenials(access) : [];
+  // `filter` reserves room for 17 elements, and the copy has none to spare. Each MQTT connection keeps such an array.
+  return [...principals.map((principal) => access.rulesOf(principal)), ofUnknownRoles].filter(({ length }) => length > 0).slice();
+}
+
+function mqttAction(operation: Permission["operation"], name: string): string {
+  if (operation !== "read") return `publish to the MQTT name ${JSON.stringify(name)}`;
+  return `subscribe to the MQTT filter ${JSON.stringify(name)}: one rule must allow all its names${isShared(name) ? ", and no rule may deny any of them" : ""}`;
+}
+
+export function permissionDenied(
   { principal: user, hasUnknownRoles }: UserPermissionsOptions["caller"],
   { operation, resource, name: given, via }: Permission,
 ): QuireError {
@@ -83,7 +104,8 @@ function permissionDenied(
   const name = given.slice(0, limits.topicNameLength + 1);
   const named = name === "" && via !== undefined ? `the ${resource} of ${via}` : `${resource} ${JSON.stringify(name)}`;
   const object = resource === "cluster" ? "the cluster" : named;
+  const action = resource === "mqtt" ? mqttAction(operation, name) : `${operation} ${object}`;
   const note = hasUnknownRoles ? "; its JWT does not list its roles (jwt.rolesClaim, jwt.missingRoles), so the denials of all roles apply" : "";
-  const message = `user ${user} may not ${operation} ${object}${note}; "quire whoami" shows its rules, and an administrator changes them with "quire rule"`;
+  const message = `user ${user} may not ${action}${note}; "quire whoami" shows its rules, and an administrator changes them with "quire rule"`;
   return new QuireError("PERMISSION_DENIED", message, { details: { user, operation, resource, name } });
 }

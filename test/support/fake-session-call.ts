@@ -25,6 +25,7 @@ export function fakeSessionCall(clock: Clock = new FakeClock()) {
     false,
     (["topic", "group", "producer", "vhost", "exchange", "queue"] as const).map((resource) => ({ operation: "all", resource, name: "*" })),
   );
+  addRules(false, [{ operation: "all", resource: "mqtt", name: "#" }]);
   const audited: AuditEvent[] = [];
   const audit = (event: AuditEvent): void => void audited.push(event);
   const ended = new AbortController();

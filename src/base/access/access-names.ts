@@ -1,8 +1,11 @@
-/** The names of users and roles. Stored names contain no colon, so they differ from all names that come from JWTs. */
+/** The names of users and roles. Stored names contain no colon, so they differ from all names that come from JWTs or from the authorities of fleets. */
 import { accessLimits } from "../limits.js";
 
 /** The beginning of the names of users and roles that come from JWTs. */
 export const JWT_PREFIX = "oidc:";
+
+/** A device is the user `device:FLEET:NAME` with the role `device:FLEET`. NAME is the common name in a certificate from the fleet's authority. */
+export const DEVICE_PREFIX = "device:";
 
 const STORED_NAME = /^[a-z0-9._@-]+$/;
 /** No control characters and no halves of characters. A final `*` is excluded, because a rule with such a name would look like a pattern, and be none. */
@@ -14,4 +17,10 @@ export const isStoredName = (name: string): boolean => name.length <= accessLimi
 export function isJwtName(name: string): boolean {
   const rest = name.slice(JWT_PREFIX.length);
   return name.startsWith(JWT_PREFIX) && Buffer.byteLength(rest) <= accessLimits.jwtNameBytes && PROVIDER_NAME.test(rest);
+}
+
+/** Returns the name of a user as its JWT or certificate has it. */
+export function ownNameOf(user: string): string {
+  if (user.startsWith(DEVICE_PREFIX)) return user.slice(user.indexOf(":", DEVICE_PREFIX.length) + 1);
+  return user.startsWith(JWT_PREFIX) ? user.slice(JWT_PREFIX.length) : user;
 }

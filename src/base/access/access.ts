@@ -11,7 +11,8 @@ export type CoreResource = (typeof CORE_RESOURCES)[number];
 /** The AMQP objects, from feature level 9 on. base/amqp/amqp-permissions.ts explains their names. */
 export const AMQP_RESOURCES = ["vhost", "exchange", "queue"] as const;
 
-export const RESOURCES = [...CORE_RESOURCES, ...AMQP_RESOURCES] as const;
+/** `mqtt` covers MQTT names, from feature level 9 on. Its rules have filters, which security/name-rules.ts evaluates. */
+export const RESOURCES = [...CORE_RESOURCES, ...AMQP_RESOURCES, "mqtt"] as const;
 export type Resource = (typeof RESOURCES)[number];
 
 export const isCoreResource = (resource: Resource): resource is CoreResource => CORE_RESOURCES.some((each) => each === resource);
@@ -27,12 +28,18 @@ export interface Permission {
   readonly name: string;
   /** Present if the request has an id in place of the name, such as `queue 7`. A refusal then reveals the name only to a user who may describe it. */
   readonly via?: string | undefined;
+  /** The value of `%c` for the resource `mqtt`, whose `name` is an MQTT name or filter. */
+  readonly clientId?: string | undefined;
 }
+
+/** The rules of a user, in one list for each principal. A list stays the same object until its rules change. */
+export type RuleLists = readonly (readonly AccessRule[])[];
 
 /** What one user may do. */
 export interface Permissions {
   /** The rules that apply to the user. */
   readonly rules: readonly AccessRule[];
+  readonly ruleLists: RuleLists;
   allows(permission: Permission): boolean;
   /** Returns PERMISSION_DENIED for the first permission that the user lacks, and records it in the audit log. */
   refusal(needed: readonly Permission[]): QuireError | undefined;
@@ -47,7 +54,7 @@ export interface AccessRule {
   readonly deny: boolean;
   readonly operation: Operation | "all";
   readonly resource: Resource;
-  /** A final `*` matches any rest, so `*` alone matches all names. Empty for the cluster. */
+  /** A final `*` matches any rest, so `*` alone matches all names. Empty for the cluster. For `mqtt`, a filter in which a level may be `%u` or `%c`. */
   readonly name: string;
 }
 

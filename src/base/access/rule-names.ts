@@ -3,8 +3,9 @@
 import { amqpLimits } from "../amqp/amqp-limits.js";
 import { amqpNotEnabled } from "../amqp/amqp-refusals.js";
 import { QuireError } from "../errors.js";
-import { AMQP_LEVEL, KAFKA_LEVEL } from "../feature-level.js";
+import { AMQP_LEVEL, KAFKA_LEVEL, MQTT_LEVEL } from "../feature-level.js";
 import { limits } from "../limits.js";
+import { filterProblem, isShared, sizeProblem } from "../mqtt/names.js";
 import { type AccessRule, isCoreResource, type Resource } from "./access.js";
 
 const TOPIC = /^[A-Za-z0-9._-]*$/;
@@ -12,8 +13,24 @@ const TOPIC = /^[A-Za-z0-9._-]*$/;
 const TEXT = /^[^*\p{Cc}\p{Cs}]*$/u;
 const BEFORE_KAFKA_LEVEL = /^[a-z0-9._*-]*$/;
 
+/** All rules together must fit into a snapshot of the cluster metadata. */
+const FILTER_BYTES_MAX = 512;
+
+/** Returns why a text cannot be the filter of a rule for the resource `mqtt`, or undefined. */
+export function ruleFilterProblem(filter: string): string | undefined {
+  const bytes = Buffer.byteLength(filter);
+  if (bytes > FILTER_BYTES_MAX) return `has ${bytes} bytes; the limit is ${FILTER_BYTES_MAX}`;
+  if (/[\p{Cc}\p{Cs}]/u.test(filter)) return "contains a control character";
+  if (filter.endsWith("*")) return "ends with *, which is no wildcard in MQTT";
+  if (isShared(filter)) return "begins with $share; a shared subscription needs one rule for its filter and one for its group";
+  // With `%u-%c`, the user `a` could choose a client id that gives it the names of the user `a-b`.
+  if (/[^/]%[uc]|%[uc][^/]/.test(filter)) return "has %u or %c in a part of a level";
+  return filterProblem(filter) ?? sizeProblem(filter);
+}
+
 export function isRuleName(resource: Resource, name: string): boolean {
   if (resource === "cluster") return name === "";
+  if (resource === "mqtt") return ruleFilterProblem(name) === undefined;
   const stem = name.endsWith("*") ? name.slice(0, -1) : name;
   // Without the colon after its virtual host, a name would match nothing, or other virtual hosts. A virtual host has no colon.
   if ((resource === "exchange" || resource === "queue") && name !== "*" && !name.includes(":")) return false;
@@ -24,6 +41,10 @@ export function isRuleName(resource: Resource, name: string): boolean {
 
 /** A broker of an earlier release could not remove a rule with a name that it refuses. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
 export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel: number): void {
+  if (featureLevel < MQTT_LEVEL && rules.some(({ resource }) => resource === "mqtt")) {
+    const message = `a rule for MQTT names needs feature level ${MQTT_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`;
+    throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: MQTT_LEVEL } });
+  }
   if (featureLevel < AMQP_LEVEL && !rules.every(({ resource }) => isCoreResource(resource))) throw amqpNotEnabled(featureLevel);
   const rule = featureLevel < KAFKA_LEVEL ? rules.find(({ name }) => !BEFORE_KAFKA_LEVEL.test(name)) : undefined;
   if (rule === undefined) return;

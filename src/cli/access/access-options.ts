@@ -24,12 +24,13 @@ export const ruleArguments = {
 const names = (describe: string) => ({ type: "string", array: true, requiresArg: true, describe }) as const;
 
 export const resourceOptions = {
-  topic: names("On this topic. A final * matches any rest of a name. Can be given several times, like the next five"),
+  topic: names("On this topic. A final * matches any rest of a name. Can be given several times, like the next six"),
   group: names("On this consumer group or queue group"),
   producer: names("On this producer name"),
   vhost: names("On this virtual host of AMQP"),
   exchange: names("On this AMQP exchange, as VHOST:NAME, such as /:events"),
   queue: names("On this AMQP queue, as VHOST:NAME, such as /:orders"),
+  mqtt: names("On the MQTT names that match this filter. The level %u stands for the user, and %c for the client id"),
   cluster: { type: "boolean", default: false, describe: "On the cluster itself, with its users, rules and quotas" },
 } as const;
 
@@ -41,10 +42,13 @@ export function rulesOf(args: InferredOptionTypes<typeof ruleArguments & typeof 
     (word) => ALL_OPERATIONS.find((operation) => operation === word) ?? refuse(`${word} is not an operation; use ${ALL_OPERATIONS.join(", ")}`),
   );
   const resources = [
-    ...(["topic", "group", "producer", ...AMQP_RESOURCES] as const).flatMap((resource) => [...new Set(args[resource])].map((name) => ({ resource, name }))),
+    ...(["topic", "group", "producer", ...AMQP_RESOURCES, "mqtt"] as const).flatMap((resource) =>
+      [...new Set(args[resource])].map((name) => ({ resource, name })),
+    ),
     ...(args.cluster ? [{ resource: "cluster", name: "" } as const] : []),
   ];
-  if (resources.length === 0) refuse("the rule has no resource; give --topic, --group, --producer or --cluster, or for AMQP --vhost, --exchange or --queue");
+  if (resources.length === 0)
+    refuse("the rule has no resource; give --topic, --group, --producer, --mqtt or --cluster, or for AMQP --vhost, --exchange or --queue");
   return resources.flatMap((resource) => operations.map((operation) => ({ principal: principalOf(args.who), deny, operation, ...resource })));
 }
 

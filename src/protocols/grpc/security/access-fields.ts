@@ -1,7 +1,7 @@
 /** Checks of the fields of SecurityService. An error never repeats a field that may hold a secret by mistake. */
 import { type AccessRule, OPERATIONS, type Quota, RESOURCES } from "../../../base/access/access.js";
 import { isJwtName, isStoredName, JWT_PREFIX } from "../../../base/access/access-names.js";
-import { isRuleName } from "../../../base/access/rule-names.js";
+import { isRuleName, ruleFilterProblem } from "../../../base/access/rule-names.js";
 import { accessLimits } from "../../../base/limits.js";
 import { isTokenId } from "../../../security/logins/api-token.js";
 import type { ChangeRulesRequest, SetQuotaRequest } from "../../../wire/messages/security-messages.js";
@@ -59,6 +59,7 @@ export function rulesField(messages: ChangeRulesRequest["add"], field: string): 
     if (resource === "queue" && message.name !== "*" && !message.name.includes(":")) {
       refuseField(`${path}.resource`, shown(resource), "that means an AMQP queue, whose name has the form VHOST:NAME; for a queue group, use group");
     }
+    if (resource === "mqtt") oneOf(["read", "write", "all"], operation, `${path}.operation`);
     return { principal, deny: message.deny, operation, resource, name: resourceName(resource, message.name, `${path}.name`) };
   });
 }
@@ -66,6 +67,7 @@ export function rulesField(messages: ChangeRulesRequest["add"], field: string): 
 function resourceName(resource: AccessRule["resource"], name: string, field: string): string {
   if (isRuleName(resource, name)) return name;
   if (resource === "cluster") return refuseField(field, shown(name), "leave it empty, because the cluster has no name");
+  if (resource === "mqtt") return refuseField(field, shown(name), `it ${ruleFilterProblem(name)}; use a filter such as sensors/%u/#`);
   if (resource === "exchange" || resource === "queue")
     return refuseField(field, shown(name), "use VHOST:NAME such as /:orders, with a final * for a prefix, or * alone");
   return refuseField(field, shown(name), `use the name of a ${resource}, the beginning of names followed by *, or * alone for all names`);
