@@ -14,6 +14,7 @@ import type { MetadataChange } from "./metadata/metadata-section.js";
 import type { MetadataSections } from "./metadata/metadata-sections.js";
 import type { StoredPartition } from "./metadata/partitions.js";
 import type { StoredTopic } from "./metadata/topics.js";
+import type { MqttInfo } from "./mqtt-info.js";
 import type { BrokerInfo, ClusterView, Leadership, PartitionLeader, TopicPartition, ViewChange } from "./view.js";
 
 export interface LocalViewOptions {
@@ -115,6 +116,10 @@ export class LocalView implements ClusterView, GroupsView {
 
   broker(nodeId: NodeId): BrokerInfo | undefined {
     return this.#metadata.brokers.all.get(nodeId);
+  }
+
+  get mqtt(): MqttInfo {
+    return this.#metadata.mqtt.info;
   }
 
   get featureLevel(): number {

@@ -8,6 +8,7 @@ import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../base/ids.js";
 import type { Cleanup } from "../base/topics/cleanup.js";
 import type { IdentityView } from "./access-info.js";
 import type { AmqpView } from "./amqp-info.js";
+import type { MqttInfo } from "./mqtt-info.js";
 
 export interface BrokerInfo {
   readonly nodeId: NodeId;
@@ -143,6 +144,8 @@ export interface ClusterView {
   /** The users, rules and quotas. They may be out of date while the view is not ready. */
   readonly access: IdentityView;
   readonly amqp: AmqpView;
+  /** A change raises `version` and calls the watchers. */
+  readonly mqtt: MqttInfo;
   /** Returns the newest feature level that a broker supports; undefined while that broker is not connected. */
   featureLevelOf(nodeId: NodeId): number | undefined;
   brokers(): readonly BrokerInfo[];

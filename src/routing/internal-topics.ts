@@ -4,7 +4,14 @@ import type { CallContext } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import { MIB } from "../base/limits.js";
 import { metadataBehind } from "../base/refusals.js";
-import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC, KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../base/topics/coordinator-topic.js";
+import {
+  COORDINATOR_PARTITIONS,
+  COORDINATOR_TOPIC,
+  KAFKA_GROUPS_PARTITIONS,
+  KAFKA_GROUPS_TOPIC,
+  MQTT_PARTITIONS,
+  MQTT_TOPIC,
+} from "../base/topics/coordinator-topic.js";
 import { countMachines } from "../cluster/failure-domains.js";
 import { isLost } from "../cluster/lost-broker.js";
 import { awaitView } from "./await-view.js";
@@ -19,6 +26,7 @@ const SETTINGS = { retentionMs: 0, retentionBytes: 0, segmentBytes: 8 * MIB, flu
 const TOPICS = {
   "create-coordinators": { name: COORDINATOR_TOPIC, partitions: COORDINATOR_PARTITIONS },
   "create-group-coordinators": { name: KAFKA_GROUPS_TOPIC, partitions: KAFKA_GROUPS_PARTITIONS },
+  "create-mqtt-coordinators": { name: MQTT_TOPIC, partitions: MQTT_PARTITIONS },
 } as const;
 
 /** The caller checks the feature level. @throws QuireError NOT_READY, and the errors of creating a topic */

@@ -1,5 +1,5 @@
 import type { NodeId } from "../base/ids.js";
-import { COORDINATOR_TOPIC, isInternalTopic, KAFKA_GROUPS_TOPIC } from "../base/topics/coordinator-topic.js";
+import { COORDINATOR_TOPIC, isInternalTopic, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../base/topics/coordinator-topic.js";
 import type { Sliced } from "../broker/groups/sliced.js";
 import type { GroupInfo } from "../cluster/group-info.js";
 import type { QueueGroupInfo } from "../cluster/queue-info.js";
@@ -61,6 +61,8 @@ export interface Snapshot {
   readonly coordinators: Placement | undefined;
   /** The same for Kafka's groups. */
   readonly kafkaCoordinators: Placement | undefined;
+  /** The same for MQTT sessions. */
+  readonly mqttCoordinators: Placement | undefined;
   /** All consumer groups by `groupKeyOf`, sorted. */
   readonly groups: ReadonlyMap<string, GroupState>;
   /** All queue groups, sorted by topic and name. */
@@ -121,6 +123,7 @@ export function* combine({ measuredMs, self, controller, brokers, placements, gr
     topics,
     coordinators: placements.get(COORDINATOR_TOPIC),
     kafkaCoordinators: placements.get(KAFKA_GROUPS_TOPIC),
+    mqttCoordinators: placements.get(MQTT_TOPIC),
     groups: groupStates,
     queues: yield* combineQueues(queues, states, placements),
     traffic: [...leaders].every((leader) => reported.has(leader)) ? sum(states.flatMap(({ traffic }) => traffic ?? [])) : undefined,

@@ -3,6 +3,7 @@ import { type NodeId, nodeId, type ReplicaSetId, replicaId, replicaSetId, term }
 import { MIB } from "../../src/base/limits.js";
 import { LocalAmqp } from "../../src/cluster/local-amqp.js";
 import { AmqpObjects } from "../../src/cluster/metadata/amqp/amqp-objects.js";
+import { MQTT_UNUSED } from "../../src/cluster/mqtt-info.js";
 import type { BrokerInfo, ClusterView, PartitionInfo, PartitionLeader, TopicInfo, TopicPartition, ViewChange } from "../../src/cluster/view.js";
 import { FakeAccess } from "./fake-access.js";
 
@@ -23,6 +24,7 @@ export class FakeView implements ClusterView {
   featureLevel = OLDEST_FEATURE_LEVEL;
   version = 1;
   readonly access = new FakeAccess();
+  mqtt = MQTT_UNUSED;
   readonly amqp = new LocalAmqp({ state: { sections: { amqp: new AmqpObjects() } }, watch() {} });
   readonly #brokers = new Map<number, BrokerInfo>();
   readonly #dead = new Set<number>();

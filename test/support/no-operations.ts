@@ -16,4 +16,7 @@ export const noOperationsAdmin: OperationsAdmin = {
   balanceNotes: refuse,
   changeBalanceNotes: refuse,
   newestGroupVersion: refuse,
+  changeMqtt: refuse,
+  newestMetadataIndex: refuse,
+  appliedMetadataIndex: refuse,
 };

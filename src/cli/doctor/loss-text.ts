@@ -1,7 +1,7 @@
 /** The report of `quire doctor recover` for people. */
 
 import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import { isInternalTopic, KAFKA_GROUPS_TOPIC } from "../../base/topics/coordinator-topic.js";
+import { isInternalTopic, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
 import { brokersText, listed } from "../../doctor/finding.js";
 import type { LossReport, PartitionReport } from "../../doctor/recovery/loss-report.js";
 import { paragraph, plural, table } from "../output/print.js";
@@ -22,7 +22,14 @@ export function lossText(report: LossReport): string {
     ...(partitions.length === 0 ? [] : [table(head, partitions.map(partitionRow))]),
     ...(groups.length === 0 ? [] : [table(["GROUP", "PARTITION", "CONTINUES AT"], groups)]),
     ...(beyond.length === 0 ? [] : [table(["KAFKA GROUP", "PARTITION", "COMMITTED", "RESET TO"], beyond)]),
-    ...[recordsNote(partitions, affected), ...metadataNotes(report), ...clientNotes(report), ...kafkaNotes(report), ...durabilityNotes(report)].map(paragraph),
+    ...[
+      recordsNote(partitions, affected),
+      ...metadataNotes(report),
+      ...clientNotes(report),
+      ...kafkaNotes(report),
+      ...mqttNotes(report),
+      ...durabilityNotes(report),
+    ].map(paragraph),
   ].join("\n\n");
 }
 
@@ -90,6 +97,11 @@ function kafkaNotes({ partitions, kafkaOffsetsBeyondEnd }: LossReport): string[]
   }
   if (!partitions.some(({ topic }) => topic === KAFKA_GROUPS_TOPIC) || partitions.every(({ loss }) => loss === "none")) return [];
   return ["Kafka's groups: their newest commits may be lost, or lie beyond the kept records. Check their offsets before new records are written."];
+}
+
+function mqttNotes({ partitions }: LossReport): string[] {
+  if (!partitions.some(({ topic }) => topic === MQTT_TOPIC) || partitions.every(({ loss }) => loss === "none")) return [];
+  return ["MQTT: the newest sessions, subscriptions and retained messages may be lost. Clients may miss messages or get them again, also with QoS 2."];
 }
 
 function durabilityNotes({ partitions }: LossReport): string[] {

@@ -3,7 +3,7 @@
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { MIB } from "../../base/limits.js";
 import { formatBytes, formatDuration } from "../../base/text/format.js";
-import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../base/topics/coordinator-topic.js";
+import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
 import type { ClusterDescription, ReplicaCondition, TopicDescription } from "../../client/index.js";
 import { plural } from "../output/print.js";
 
@@ -80,6 +80,7 @@ function placesOn(nodeId: number, { incomplete, incompleteReplicas = 0 }: Cluste
 function placeOf({ topic, partition }: { readonly topic: string; readonly partition: number }): string {
   if (topic === "") return "cluster metadata";
   if (topic === KAFKA_GROUPS_TOPIC) return `Kafka group coordinator ${partition}`;
+  if (topic === MQTT_TOPIC) return `MQTT coordinator ${partition}`;
   return topic === COORDINATOR_TOPIC ? `transaction coordinator ${partition}` : `${topic}/${partition}`;
 }
 

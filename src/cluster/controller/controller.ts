@@ -9,6 +9,7 @@ import type { LocalView } from "../local-view.js";
 import type { MetadataMachine } from "../metadata/metadata-machine.js";
 import type { MovesAdmin } from "../move-info.js";
 import type { ReportMoves } from "../moves/move-report.js";
+import type { MqttAdmin } from "../mqtt-info.js";
 import type { QueuesAdmin } from "../queue-info.js";
 import type { ClusterAdmin, TopicPartition, TopicSettings } from "../view.js";
 import { accessAdmin } from "./access-admin.js";
@@ -18,6 +19,7 @@ import { brokersAdmin, type EvacuationAdmin } from "./brokers-admin.js";
 import { groupsAdmin } from "./groups-admin.js";
 import { MetadataLeader } from "./metadata-leader.js";
 import { movesAdmin } from "./moves-admin.js";
+import { mqttAdmin } from "./mqtt-admin.js";
 import { type ProducerNamesAdmin, producersAdmin } from "./producers-admin.js";
 import { queuesAdmin } from "./queues-admin.js";
 import { topicsAdmin } from "./topics-admin.js";
@@ -44,6 +46,7 @@ export type Controller = ClusterAdmin &
   QueuesAdmin &
   AccessAdmin &
   AmqpAdmin &
+  MqttAdmin &
   ProducerNamesAdmin &
   ReturnType<typeof groupsAdmin>;
 
@@ -63,6 +66,7 @@ export function createController(options: ControllerOptions): Controller {
     ...queuesAdmin(leader, options),
     ...accessAdmin(leader, options),
     ...amqpAdmin(leader, options),
+    ...mqttAdmin(leader, options),
     transferLeader: (at: TopicPartition, to: NodeId) => transferLeader(options, at, to),
   };
 }

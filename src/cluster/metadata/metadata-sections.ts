@@ -7,6 +7,7 @@ import { ClusterFeatureLevel } from "./cluster-feature-level.js";
 import { ConsumerGroups } from "./consumer-groups.js";
 import type { Applied, ApplyContext } from "./metadata-section.js";
 import { Moves } from "./moves.js";
+import { MqttMappings } from "./mqtt-mappings.js";
 import { Producers } from "./producers.js";
 import { Queues } from "./queues.js";
 import { ReplicaIds } from "./replica-ids.js";
@@ -25,6 +26,7 @@ export const createSections = (founding: FoundingRecord) => ({
   moves: new Moves(),
   balance: new Balance(),
   amqp: new AmqpObjects(),
+  mqtt: new MqttMappings(),
 });
 export type MetadataSections = ReturnType<typeof createSections>;
 

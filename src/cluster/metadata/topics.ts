@@ -135,6 +135,7 @@ export class Topics implements MetadataSection {
     const assignments = createPartitions({ first: 0, placements, quorums: spec }, sections.replicaIds);
     const topic: StoredTopic = { ...spec, topicId, createdMs: acceptedTimeMs, version: 1, partitions: assignments.length, assignments };
     this.#set(topic);
+    sections.mqtt.topicCreated(topic);
     return { result: topic, change: changeOf(topic) };
   }
 
@@ -161,9 +162,10 @@ export class Topics implements MetadataSection {
   }
 
   /** Deletes a topic. Its name can be used again immediately. Its ids are never used again, so replicas that have not been removed from disk yet do no harm. */
-  #delete({ name, topicId }: DeleteTopic, { groups, queues, amqp }: MetadataSections): Applied<undefined> {
+  #delete({ name, topicId }: DeleteTopic, { groups, queues, amqp, mqtt }: MetadataSections): Applied<undefined> {
     const topic = this.#get(name);
     if (topicId !== undefined && topicId !== topic.topicId) throw topicNotFound(name);
+    mqtt.releaseTopic(name);
     this.#topics.delete(name);
     const change = changeOf(topic);
     for (const id of change.replicaSets) {

@@ -42,7 +42,7 @@ export async function getClusterStatistics(edge: Edge, _request: Empty, context:
   const { snapshot, problems: all } = await edge.statistics.cluster();
   const problems = all.filter(({ topic, group }) => (!topic || maySee(context, "topic", topic)) && (!group || maySee(context, "group", group)));
   let partitions = 0;
-  let movingPartitions = (snapshot.coordinators?.moving ?? 0) + (snapshot.kafkaCoordinators?.moving ?? 0);
+  let movingPartitions = (snapshot.coordinators?.moving ?? 0) + (snapshot.kafkaCoordinators?.moving ?? 0) + (snapshot.mqttCoordinators?.moving ?? 0);
   for (const { topic, moving } of snapshot.topics.values()) {
     partitions += topic.partitions;
     movingPartitions += moving;

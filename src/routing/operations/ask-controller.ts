@@ -84,6 +84,10 @@ export async function answerAsController(routing: Routing, request: ControllerRe
       return await changeAsController(routing, request.command);
     case "amqp-version":
       return await routing.amqpAdmin.newestAmqpVersion();
+    case "change-mqtt":
+      return await admin.changeMqtt(request.command);
+    case "metadata-index":
+      return await admin.newestMetadataIndex();
     case "topic-version":
       if (request.confirmed === true) await routing.queuesAdmin.confirmController();
       return topicVersion(routing, request.name);

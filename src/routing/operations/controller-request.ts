@@ -1,9 +1,10 @@
-/** The requests about moves, the states of brokers, the AMQP objects and the versions of groups and topics, which only the controller answers. Between brokers they travel as JSON. */
+/** The requests about moves, the states of brokers, AMQP, MQTT and the versions of groups and topics, which only the controller answers. Between brokers they travel as JSON. */
 import type { NodeId } from "../../base/ids.js";
 import type { AmqpCommand, AmqpOutcome } from "../../cluster/amqp-info.js";
 import type { BrokerState, RemovalOptions } from "../../cluster/broker-info.js";
 import type { GroupVersion } from "../../cluster/group-info.js";
 import type { MoveRequest } from "../../cluster/move-info.js";
+import type { MappingTable, MqttCommand } from "../../cluster/mqtt-info.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { BrokerProgress } from "./broker-progress.js";
 import type { MovePage, MoveSelection } from "./moves.js";
@@ -18,9 +19,11 @@ export type ControllerRequest =
   | ({ readonly kind: "cancel-moves" } & MoveSelection)
   | { readonly kind: "throttle-moves"; readonly bytesPerSecond: number }
   | { readonly kind: "group-version"; readonly name: string }
-  /** These three exist from feature level 9 on. */
+  /** These five exist from feature level 9 on. */
   | { readonly kind: "change-amqp"; readonly command: AmqpCommand }
   | { readonly kind: "amqp-version" }
+  | { readonly kind: "change-mqtt"; readonly command: MqttCommand }
+  | { readonly kind: "metadata-index" }
   | ({ readonly kind: "issued-ids" } & IssuedIds)
   /** With `confirmed`, a controller that has been replaced does not answer. Earlier releases ignore it. */
   | { readonly kind: "topic-version"; readonly name: string; readonly confirmed?: true };
@@ -44,6 +47,8 @@ export interface Answers {
   readonly "issued-ids": boolean;
   readonly "change-amqp": AmqpOutcome;
   readonly "amqp-version": number;
+  readonly "change-mqtt": MappingTable;
+  readonly "metadata-index": number;
   /** Null if the topic does not exist. */
   readonly "topic-version": TopicVersion | null;
 }
@@ -56,6 +61,7 @@ const READS: readonly ControllerRequest["kind"][] = [
   "issued-ids",
   "topic-version",
   "amqp-version",
+  "metadata-index",
 ];
 
 export const isRead = ({ kind }: ControllerRequest): boolean => READS.includes(kind);

@@ -17,6 +17,8 @@ export type TransactionPeerRequest =
   | { readonly kind: "create-coordinators" }
   /** For the controller. Requires feature level 7. */
   | { readonly kind: "create-group-coordinators" }
+  /** For the controller. Requires feature level 9. */
+  | { readonly kind: "create-mqtt-coordinators" }
   /** For the leader of these partitions. Requires feature level 7. The answer has an `Outcome` for each. */
   | { readonly kind: "kafka-groups"; readonly requests: readonly KafkaGroupRequest[] }
   /** For any broker, about the partitions that it leads. */
@@ -37,6 +39,7 @@ export async function answerTransactionPeer(routing: Routing, request: Transacti
       return await answerEach(routing, request.requests);
     case "create-coordinators":
     case "create-group-coordinators":
+    case "create-mqtt-coordinators":
       return await createInternalTopic(routing, request.kind);
     case "kafka-groups":
       return await answerKafkaGroupPeer(routing, request.requests);

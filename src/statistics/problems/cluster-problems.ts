@@ -15,6 +15,7 @@ const TOPICS_NAMED = 3;
 export const isDown = (nodeId: number): string => `broker ${nodeId} is down`;
 
 const KAFKA_GROUPS_STOP = "some of Kafka's groups cannot rebalance or commit";
+const MQTT_STOPS = "some MQTT clients cannot connect or continue their sessions";
 
 /** Finds brokers that are down. What a dead broker causes belongs to its own problem. */
 export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
@@ -29,6 +30,7 @@ export function* brokersDown({ now, seen }: Findings): Iterable<Problem> {
       effectOf(lossOf(now, info.nodeId)),
       stops(now.coordinators) ? "some transactions cannot end" : "",
       stops(now.kafkaCoordinators) ? KAFKA_GROUPS_STOP : "",
+      stops(now.mqttCoordinators) ? MQTT_STOPS : "",
       isControlled ? "" : "the cluster has no controller",
     ];
     const effect = listOf(effects.filter((text) => text !== ""));
@@ -90,6 +92,7 @@ export function* coordinatorsLeaderless({ now, seen }: Findings): Iterable<Probl
   const kinds = [
     { name: "transaction coordinator", count: now.coordinators?.unexplained ?? 0, effect: "some transactions cannot end, and their readers wait" },
     { name: "Kafka group coordinator", count: now.kafkaCoordinators?.unexplained ?? 0, effect: KAFKA_GROUPS_STOP },
+    { name: "MQTT coordinator", count: now.mqttCoordinators?.unexplained ?? 0, effect: MQTT_STOPS },
   ].filter(({ count }) => count > 0);
   const sinceMs = kinds.length > 0 ? seen.lasting("a coordinator has no leader", ELECTION_MS) : undefined;
   if (sinceMs === undefined) return;

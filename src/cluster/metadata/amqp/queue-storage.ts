@@ -2,6 +2,7 @@
 import { describeObject, preconditionFailed } from "../../../base/amqp/amqp-refusals.js";
 import type { QueueRules, ServedQueue, StoredQueueInfo } from "../../../base/amqp/topology.js";
 import { QuireError } from "../../../base/errors.js";
+import { DEFAULT_MQTT_TOPIC } from "../../../base/mqtt/mapping.js";
 import { queueNotFound, topicNotFound } from "../../../base/refusals.js";
 import type { ExistingTopic } from "../../amqp-info.js";
 import type { TopicSpec } from "../../view.js";
@@ -27,7 +28,7 @@ const servedOf = ({ vhost, name, rules }: NewQueue, ownsTopic: boolean): ServedQ
 /** @throws QuireError the refusals of creating a topic. Nothing is changed then */
 export function createStorage(queue: NewQueue, topic: NewTopic, context: ApplyContext): Storage & { readonly change: MetadataChange } {
   const { topics, queues } = context.sections;
-  const name = topicNamesFor(queue, topic).find((each) => !topics.all.has(each));
+  const name = topicNamesFor(queue, topic).find((each) => !topics.all.has(each) && each !== DEFAULT_MQTT_TOPIC);
   if (name === undefined) throw new QuireError("CONFLICT", `the topic name for ${describeObject("queue", queue)} is taken; try again`, { retryAfterMs: 10 });
   const { topicId, createdMs, placements } = topic;
   // With spreads, the settings of each queue would have a hidden class of their own.
@@ -69,8 +70,9 @@ export function updateStorage(queue: StoredQueueInfo, before: QueueRules, contex
 }
 
 export function deleteStorage({ topic, group, ownsTopic }: StoredQueueInfo, context: ApplyContext): MetadataChange {
-  const { topics, queues } = context.sections;
-  if (ownsTopic) return topics.commands["delete-topic"]({ kind: "delete-topic", name: topic }, context).change;
+  const { topics, queues, mqtt } = context.sections;
+  // A topic to which MQTT names are mapped outlives its queue.
+  if (ownsTopic && mqtt.mappingTo(topic) === undefined) return topics.commands["delete-topic"]({ kind: "delete-topic", name: topic }, context).change;
   if (group !== undefined) queues.deleteForAmqp(group);
   return NO_CHANGE;
 }

@@ -79,6 +79,7 @@ export function toAskTransactions(request: TransactionPeerRequest, lookup: Looku
       return [onCluster("describe")];
     case "create-coordinators":
     case "create-group-coordinators":
+    case "create-mqtt-coordinators":
       return [];
     default:
       return unreachable(request);
