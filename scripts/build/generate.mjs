@@ -15,6 +15,7 @@ const PUBLIC_FILES = [
   "copy",
   "fetch",
   "group",
+  "mqtt",
   "operations",
   "produce",
   "queue",

@@ -5,6 +5,7 @@ import { AmqpAdmin } from "./admin/amqp.js";
 import { ClientConnections } from "./admin/client-connections.js";
 import type { ClusterDescription } from "./admin/cluster-description.js";
 import { Groups } from "./admin/groups.js";
+import { MqttAdmin } from "./admin/mqtt.js";
 import { Operations } from "./admin/operations.js";
 import { Security } from "./admin/security.js";
 import { Statistics } from "./admin/statistics.js";
@@ -277,6 +278,11 @@ export class Quire implements AsyncDisposable {
   /** Returns the object that administers the virtual hosts, policies, exchanges, queues and bindings of AMQP. */
   amqp(): AmqpAdmin {
     return new AmqpAdmin(this.#metadata.calls, this.#options);
+  }
+
+  /** Returns the object that administers MQTT. */
+  mqtt(): MqttAdmin {
+    return new MqttAdmin(this.#metadata.calls, this.#options);
   }
 
   /** Returns the object that lists and aborts open transactions. */

@@ -1,5 +1,5 @@
 /** The mappings of MQTT names in the cluster metadata, and the requests that change them. */
-import type { Mapping } from "../base/mqtt/mapping.js";
+import type { Mapping, MappingTable } from "../base/mqtt/mapping.js";
 
 /** Mappings that have been replaced. */
 export interface FormerTable {
@@ -18,12 +18,7 @@ export interface SourceTopic {
 }
 
 /** Each change replaces the whole object. */
-export interface MqttInfo {
-  /** Counts the changes that users have made. */
-  readonly version: number;
-  readonly mappings: readonly Mapping[];
-  /** `Mapping.partitions` of the default topic. 0 while that topic is no source. */
-  readonly defaultPartitions: number;
+export interface MqttInfo extends MappingTable {
   /** The oldest first. */
   readonly former: readonly FormerTable[];
   /** The default topic and those of the present and former mappings, without deleted ones. */
@@ -41,7 +36,7 @@ export interface StartMqtt {
 }
 
 export interface MappingsChange {
-  /** The change is refused with CONFLICT unless this is the present version. */
+  /** The change is refused with PRECONDITION_FAILED unless this is the present version, or nothing changes. */
   readonly expectedVersion: number;
   /** With `partitions` 0, an existing mapping keeps its number, and a new one uses all partitions of its topic. */
   readonly mappings: readonly Mapping[];
@@ -61,11 +56,8 @@ export interface ForgetMappings {
 
 export type MqttCommand = StartMqtt | SetMappings | ForgetMappings;
 
-/** The mappings that are in force. */
-export type MappingTable = Pick<MqttInfo, "version" | "mappings" | "defaultPartitions">;
-
 export interface MqttAdmin {
-  /** Must be called on the controller. @throws QuireError CONFLICT, TOPIC_NOT_FOUND, INVALID_FIELD, QUOTA_EXCEEDED, FEATURE_LEVEL_UNSUPPORTED */
+  /** Must be called on the controller. @throws QuireError CONFLICT, PRECONDITION_FAILED, TOPIC_NOT_FOUND, INVALID_FIELD, QUOTA_EXCEEDED, FEATURE_LEVEL_UNSUPPORTED */
   changeMqtt(command: MqttCommand): Promise<MappingTable>;
   /** Must be called on the controller. Returns a log index that covers all metadata that was committed before the call. */
   newestMetadataIndex(): Promise<number>;

@@ -14,6 +14,8 @@ export interface ViewVersions {
   readonly featureLevel: number;
   /** See `AmqpView.version`. */
   readonly amqpVersion: number;
+  /** See `MappingTable.version`. */
+  readonly mqttVersion: number;
   /** Empty if no topic matters. */
   readonly topic: string;
   readonly topicId: string;
@@ -21,7 +23,7 @@ export interface ViewVersions {
   readonly topicVersion: number;
 }
 
-const ANY: ViewVersions = { accessVersion: 0, generation: 0, featureLevel: 0, amqpVersion: 0, topic: "", topicId: "", topicVersion: 0 };
+const ANY: ViewVersions = { accessVersion: 0, generation: 0, featureLevel: 0, amqpVersion: 0, mqttVersion: 0, topic: "", topicId: "", topicVersion: 0 };
 
 /** A broker that hangs delays a change by this time. */
 export const BROKER_WAIT_MS_MAX = 1_000;
@@ -41,7 +43,11 @@ export async function awaitVersions(routing: Routing, versions: ViewVersions, co
   const { view, groups, clock } = routing;
   const remainingMs = countdown(clock, BROKER_WAIT_MS_MAX);
   const isShown = (): boolean =>
-    view.access.version >= accessVersion && view.featureLevel >= featureLevel && view.amqp.version >= versions.amqpVersion && showsTopic(view, versions);
+    view.access.version >= accessVersion &&
+    view.featureLevel >= featureLevel &&
+    view.amqp.version >= versions.amqpVersion &&
+    view.mqtt.version >= versions.mqttVersion &&
+    showsTopic(view, versions);
   if (!isShown()) await awaitView(routing, remainingMs(), context.signal, isShown);
   await awaitGroups(routing, remainingMs(), () => groups.newestGeneration >= generation);
 }

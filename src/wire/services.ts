@@ -15,6 +15,7 @@ import type * as copy from "./messages/copy-messages.js";
 import type * as data from "./messages/data-messages.js";
 import type * as group from "./messages/group-messages.js";
 import type * as messages from "./messages/messages.js";
+import type * as mqtt from "./messages/mqtt-messages.js";
 import type * as operations from "./messages/operations-messages.js";
 import type * as queue from "./messages/queue-messages.js";
 import type * as security from "./messages/security-messages.js";
@@ -161,6 +162,12 @@ export type AmqpService = {
 };
 export const amqpService = service<AmqpService>("quire.v1.AmqpService");
 
+export type MqttService = {
+  readonly ListMqttMappings: UnaryMethod<messages.Empty, mqtt.ListMqttMappingsResponse>;
+  readonly SetMqttMappings: UnaryMethod<mqtt.SetMqttMappingsRequest, mqtt.SetMqttMappingsResponse>;
+};
+export const mqttService = service<MqttService>("quire.v1.MqttService");
+
 export type SecurityService = {
   readonly GetCaller: UnaryMethod<messages.Empty, security.GetCallerResponse>;
   readonly SetUser: UnaryMethod<security.SetUserRequest, security.SetUserResponse>;
@@ -191,7 +198,9 @@ export const accessPeerService = service<AccessPeerService>("quire.internal.v1.A
 export type OperationsPeerService = {
   readonly Operate: QueuePeerService["Ask"];
   readonly AwaitVersions: UnaryMethod<
-    Readonly<Record<"accessVersion" | "generation" | "featureLevel" | "amqpVersion" | "topicVersion", number> & Record<"topic" | "topicId", string>>,
+    Readonly<
+      Record<"accessVersion" | "generation" | "featureLevel" | "amqpVersion" | "mqttVersion" | "topicVersion", number> & Record<"topic" | "topicId", string>
+    >,
     messages.Empty
   >;
 };

@@ -19,6 +19,7 @@ export const publicProtoFiles = [
   "quire/v1/connection.proto",
   "quire/v1/statistics.proto",
   "quire/v1/amqp.proto",
+  "quire/v1/mqtt.proto",
   "quire/v1/backup.proto",
 ] as const;
 

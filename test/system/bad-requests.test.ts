@@ -87,6 +87,7 @@ const requests: Readonly<Record<string, object>> = {
   "QueueService.DeleteQueue": { ...queue, group: "none" },
   "QueueService.SetSchedule": { schedule: { topic: queue.topic, name: "yearly", cron: "0 0 29 2 *", time_zone: "UTC", value: Buffer.from("v") } },
   "QueueService.ListSchedules": { topic: queue.topic, page_size: 10, page_token: "" },
+  "MqttService.SetMqttMappings": { mappings: [{ filter: "a/#", topic: TOPIC }] },
   "TransactionService.RegisterProducer": { timeout_ms: 1_000, description: "" },
   "TransactionService.Transact": { topics: [{ topic: TOPIC, partition: 0, records: [{ value: Buffer.from("v") }] }] },
   "StatisticsService.ListTopicStatistics": { page_size: 10, page_token: "", contains: "", order: 2 },
@@ -122,6 +123,8 @@ const UNCHECKED = [
   /^(job_id|description)$/,
   // Keys are any bytes, and so are their patterns. Any character can separate their levels.
   /(^|\.)filter\.(key|separator)$/,
+  // Filters are nearly any text, and a request that changes nothing may have any version.
+  /^(mappings\[0\]\.filter|expected_version)$/,
   // Ignored outside of `Records`; a set of bits that later clients may extend; any text.
   /(\.raw_key|^(add\.)?kafka_compressions|^kafka_group)$/,
   /^(name_prefix|contains|((topics\[0\]\.)?records\[0\]|schedule)\.headers\[0\]\.key|schedule\.(next_ms|problem))$/,

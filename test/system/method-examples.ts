@@ -93,6 +93,8 @@ const adminExamples: Example[] = [
   ["OperationsService.ThrottleMoves", {}, ["alter cluster"]],
   ["ConnectionService.ListConnections", {}, ["describe cluster"]],
   ["ConnectionService.CloseConnection", { id: "1-000000-999999" }, ["alter cluster"]],
+  ["MqttService.ListMqttMappings", {}, ["describe cluster"]],
+  ["MqttService.SetMqttMappings", { expectedVersion: 9, mappings: [{ filter: "shop/#", topic }] }, ["alter cluster"]],
   ["AmqpService.ListAmqpObjects", { kind: "queue" }, []],
   ["AmqpService.DeclareAmqpObject", { object: { exchange: { vhost: "/", name: "events", type: "topic" } } }, ["create exchange /:events"]],
   ["AmqpService.DeleteAmqpObject", { object: { exchange: { vhost: "/", name: "events" } } }, ["delete exchange /:events"]],

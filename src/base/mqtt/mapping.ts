@@ -12,6 +12,15 @@ export interface Mapping {
   readonly partitions: number;
 }
 
+/** The mappings that are in force. */
+export interface MappingTable {
+  /** Counts the changes that users have made. */
+  readonly version: number;
+  readonly mappings: readonly Mapping[];
+  /** `Mapping.partitions` of the default topic. 0 while MQTT does not use that topic. */
+  readonly defaultPartitions: number;
+}
+
 export const mappingLimits = {
   mappings: 100,
   filterBytes: 256,

@@ -90,6 +90,12 @@ const amqpCommands: Commands = {
   policy: amqpGroup("policy", "List, set and delete policies"),
 };
 
+const mqttCommands: Commands = {
+  mappings: async () => (await import("../commands/mqtt-mappings.js")).mqttMappingsCommand,
+  map: async () => (await import("../commands/mqtt-mappings.js")).mqttMapCommand,
+  unmap: async () => (await import("../commands/mqtt-mappings.js")).mqttUnmapCommand,
+};
+
 const clusterCommands: Commands = {
   status: async () => (await import("../commands/cluster-status.js")).clusterStatusCommand,
   rebalance: async () => (await import("../commands/cluster-rebalance.js")).clusterRebalanceCommand,
@@ -183,6 +189,7 @@ const commands: Commands = {
   schema: async (args) => commandGroup("schema", "Keep schemas, and check their changes", await load("schema", schemaCommands, args)),
   transaction: async (args) => commandGroup("transaction", "Show and abort open transactions", await load("transaction", transactionCommands, args)),
   amqp: async (args) => commandGroup("amqp", "Import RabbitMQ's definitions; show and change exchanges and queues", await load("amqp", amqpCommands, args)),
+  mqtt: async (args) => commandGroup("mqtt", "Map MQTT names to topics", await load("mqtt", mqttCommands, args)),
   connection: async (args) => commandGroup("connection", "Show and close the connections of clients", await load("connection", connectionCommands, args)),
   cluster: async (args) => commandGroup("cluster", "Show and rebalance the cluster, and finish an upgrade", await load("cluster", clusterCommands, args)),
   broker: async (args) => commandGroup("broker", "Drain, remove and replace brokers", await load("broker", brokerCommands, args)),

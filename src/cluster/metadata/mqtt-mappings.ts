@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
-import { DEFAULT_MQTT_TOPIC, invalidMappings, type Mapping, mappingLimits } from "../../base/mqtt/mapping.js";
+import { DEFAULT_MQTT_TOPIC, invalidMappings, type Mapping, type MappingTable, mappingLimits } from "../../base/mqtt/mapping.js";
 import { topicNotFound } from "../../base/refusals.js";
-import { type ForgetMappings, type MappingTable, MQTT_UNUSED, type MqttInfo, type SetMappings, type SourceTopic, type StartMqtt } from "../mqtt-info.js";
+import { type ForgetMappings, MQTT_UNUSED, type MqttInfo, type SetMappings, type SourceTopic, type StartMqtt } from "../mqtt-info.js";
 import type { TopicInfo } from "../view.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 import type { MetadataSections } from "./metadata-sections.js";
@@ -64,10 +64,6 @@ function started(info: MqttInfo, added: readonly SourceTopic[], sections: Metada
 
 function changed(before: MqttInfo, command: SetMappings, { sections, acceptedTimeMs = 0 }: ApplyContext): MqttInfo {
   const { version } = before;
-  if (command.expectedVersion !== version) {
-    const message = `the MQTT mappings have version ${version}, not ${command.expectedVersion}; list them again, then repeat the change`;
-    throw new QuireError("CONFLICT", message, { details: { version } });
-  }
   const info = started(before, command.added, sections);
   let { topics } = info;
   const mappings = command.mappings.map(({ filter, topic: name, partitions }): Mapping => {
@@ -79,6 +75,11 @@ function changed(before: MqttInfo, command: SetMappings, { sections, acceptedTim
   const defaultPartitions = command.defaultPartitions || info.defaultPartitions;
   if (defaultPartitions !== info.defaultPartitions) mappableTopic(DEFAULT_MQTT_TOPIC, defaultPartitions, sections);
   else if (JSON.stringify(mappings) === JSON.stringify(info.mappings)) return info;
+  if (command.expectedVersion !== version) {
+    const message = `the MQTT mappings have version ${version}, not ${command.expectedVersion}; list them again, then repeat the change`;
+    // Not CONFLICT, because clients repeat a request after that.
+    throw new QuireError("PRECONDITION_FAILED", message);
+  }
   const limit = mappingLimits.formerTables;
   if (info.former.length >= limit) {
     const message = `the MQTT mappings were changed ${limit} times recently, which is the limit; wait for an hour, and change several mappings in one request`;
@@ -91,8 +92,10 @@ function changed(before: MqttInfo, command: SetMappings, { sections, acceptedTim
 function mappableTopic(name: string, partitions: number, { topics, amqp }: MetadataSections): TopicInfo {
   const topic = topics.all.get(name);
   if (topic === undefined) throw topicNotFound(name);
-  if (partitions > topic.partitions)
-    throw invalidMappings(`a mapping cannot use ${partitions} partitions of topic ${name}, which has ${topic.partitions}; add some first`);
+  if (partitions < 0 || partitions > topic.partitions)
+    throw invalidMappings(
+      `a mapping cannot use ${partitions} partitions of topic ${name}, which has ${topic.partitions}; use 1 to ${topic.partitions}, or add partitions first`,
+    );
   if (amqp.queuesOfTopic(name).some(({ ownsTopic, group }) => ownsTopic && group !== undefined)) {
     throw invalidMappings(`topic ${name} belongs to an AMQP queue, which deletes consumed messages; map to a stream or to an ordinary topic`);
   }

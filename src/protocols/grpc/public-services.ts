@@ -1,6 +1,7 @@
 import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import type { CallContext } from "../../base/call-context.js";
 import { awaitVersions } from "../../routing/await-brokers.js";
+import { listMappings, setMappings } from "../../routing/mqtt/mappings/change-mappings.js";
 import { answerAsController } from "../../routing/operations/ask-controller.js";
 import { ProducerIds } from "../../routing/producer-ids.js";
 import { answerPeer } from "../../routing/queues/peer-requests.js";
@@ -21,6 +22,7 @@ import {
   copyService,
   fetchService,
   groupService,
+  mqttService,
   operationsPeerService,
   operationsService,
   produceService,
@@ -255,6 +257,15 @@ export function addAmqpService(server: Pick<RpcServer, "addService">, edge: Edge
     DeleteAmqpObject: changes(amqp.deleteAmqpObject),
     PurgeAmqpQueue: changes(amqp.purgeAmqpQueue),
     ImportDefinitions: changes(amqp.importDefinitions),
+  });
+}
+
+/** Adds MqttService, which only the server for clients has. */
+export function addMqttService(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline): void {
+  const { reads, writes, add } = registry(server, edge, calls);
+  add(mqttService, {
+    ListMqttMappings: reads(LOOKUP_MS, listMappings),
+    SetMqttMappings: writes(ADMIN_MS, setMappings),
   });
 }
 

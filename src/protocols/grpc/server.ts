@@ -17,7 +17,15 @@ import type { Edge } from "./edge.js";
 import { acceptForwarded, acceptForwardedFromOldBrokers, ForwardedRequestDrain } from "./forwarded-requests.js";
 import { Health, type Readiness } from "./health.js";
 import { limitCalls } from "./limit-calls.js";
-import { addAmqpService, addBackupService, addOperationsService, addPeerServices, addPublicServices, addSecurityService } from "./public-services.js";
+import {
+  addAmqpService,
+  addBackupService,
+  addMqttService,
+  addOperationsService,
+  addPeerServices,
+  addPublicServices,
+  addSecurityService,
+} from "./public-services.js";
 import { addReflection } from "./reflection.js";
 import { methodTable } from "./security/method-table.js";
 import { SubscribeMemory } from "./subscribe-stream.js";
@@ -80,6 +88,7 @@ export class PublicServer {
     addSecurityService(server, this.#edge, this.#calls);
     addBackupService(server, this.#edge, this.#calls);
     addAmqpService(server, this.#edge, this.#calls);
+    addMqttService(server, this.#edge, this.#calls);
     metrics.gauge("quire_feeds", (report) => report(routing.feeds.size, {}));
     metrics.gauge("quire_feed_bytes", (report) => report(routing.feeds.memory.bytes, {}));
     metrics.gauge("quire_client_streams", (report) => {
@@ -182,4 +191,5 @@ const SERVICE_NAMES = [
   "quire.v1.SecurityService",
   "quire.v1.ConnectionService",
   "quire.v1.AmqpService",
+  "quire.v1.MqttService",
 ] as const;

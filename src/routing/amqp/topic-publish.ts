@@ -66,7 +66,9 @@ async function deadLetterOverflow(routing: Routing, queue: StoredQueueInfo, mess
 
 export function recordsFor({ view }: Routing, queue: StoredQueueInfo, messages: readonly Published[]): PlainRecord[] {
   const topic = queue.ownsTopic ? undefined : view.topic(queue.topic);
-  const isKeyed = topic !== undefined && (topic.partitions > 1 || compactionOf(topic.settings) !== undefined);
+  // In a topic of MQTT, the key is the name under which devices get the message.
+  const isMapped = view.mqtt.topics.some((source) => source.topic === queue.topic);
+  const isKeyed = isMapped || (topic !== undefined && (topic.partitions > 1 || compactionOf(topic.settings) !== undefined));
   return messages.map((published) => {
     const { value, headers } = recordOfMessage(published.message);
     const { routingKey } = published.message;

@@ -2,6 +2,8 @@ import { setMaxListeners } from "node:events";
 import type { Routing } from "../routing.js";
 import { DroppedMessages } from "./dropped-messages.js";
 import type { LeaderCalls } from "./leader-calls-port.js";
+import { LocalMappings } from "./mappings/local-mappings.js";
+import type { Mappings } from "./mappings-port.js";
 import { LineCalls } from "./pipes/line-calls.js";
 import { brokerStops, Lines } from "./pipes/lines.js";
 
@@ -10,6 +12,7 @@ export class MqttRouting {
   readonly lines: Lines;
   readonly calls: LeaderCalls;
   readonly dropped: DroppedMessages;
+  readonly mappings: Mappings;
   readonly #stopping = new AbortController();
 
   constructor(routing: Routing) {
@@ -17,6 +20,7 @@ export class MqttRouting {
     this.lines = new Lines(routing);
     this.calls = new LineCalls(routing, this.lines, this.stopped);
     this.dropped = new DroppedMessages(routing);
+    this.mappings = new LocalMappings(routing);
   }
 
   get stopped(): AbortSignal {

@@ -1,10 +1,11 @@
 /** The requests about moves, the states of brokers, AMQP, MQTT and the versions of groups and topics, which only the controller answers. Between brokers they travel as JSON. */
 import type { NodeId } from "../../base/ids.js";
+import type { MappingTable } from "../../base/mqtt/mapping.js";
 import type { AmqpCommand, AmqpOutcome } from "../../cluster/amqp-info.js";
 import type { BrokerState, RemovalOptions } from "../../cluster/broker-info.js";
 import type { GroupVersion } from "../../cluster/group-info.js";
 import type { MoveRequest } from "../../cluster/move-info.js";
-import type { MappingTable, MqttCommand } from "../../cluster/mqtt-info.js";
+import type { MqttCommand } from "../../cluster/mqtt-info.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { BrokerProgress } from "./broker-progress.js";
 import type { MovePage, MoveSelection } from "./moves.js";

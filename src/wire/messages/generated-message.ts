@@ -7,6 +7,7 @@ import type { ProtoGrpcType as ConnectionProto } from "../generated/connection.j
 import type { ProtoGrpcType as CopyProto } from "../generated/copy.js";
 import type { ProtoGrpcType as FetchProto } from "../generated/fetch.js";
 import type { ProtoGrpcType as GroupProto } from "../generated/group.js";
+import type { ProtoGrpcType as MqttProto } from "../generated/mqtt.js";
 import type { ProtoGrpcType as OperationsProto } from "../generated/operations.js";
 import type { ProtoGrpcType as ProduceProto } from "../generated/produce.js";
 import type { ProtoGrpcType as QueueProto } from "../generated/queue.js";
@@ -22,6 +23,7 @@ type Definitions = (AdminProto &
   CopyProto &
   FetchProto &
   GroupProto &
+  MqttProto &
   OperationsProto &
   ProduceProto &
   QueueProto &

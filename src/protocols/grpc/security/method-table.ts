@@ -5,6 +5,7 @@
 
 import type { Permission } from "../../../base/access/access.js";
 import type { ConnectionDescription } from "../../../base/connections/connection-description.js";
+import { mappingLimits } from "../../../base/mqtt/mapping.js";
 import { shortened } from "../../../base/shown.js";
 import { type ControllerRequest, isRead } from "../../../routing/operations/controller-request.js";
 import { isTokenId } from "../../../security/logins/api-token.js";
@@ -239,6 +240,20 @@ const AmqpService = {
   },
 } satisfies ServiceRows<services.AmqpService>;
 
+const MqttService = {
+  ListMqttMappings: describesCluster,
+  // A mapping decides who can read and write the messages of devices, so it needs the same permission as a rule.
+  SetMqttMappings: {
+    ...altersCluster,
+    change: ({ mappings, defaultPartitions }) => ({
+      mappings: mappings
+        .slice(0, mappingLimits.mappings)
+        .map(({ filter, topic, partitions }) => ({ filter: shortened(filter), topic: shortened(topic), partitions })),
+      defaultPartitions,
+    }),
+  },
+} satisfies ServiceRows<services.MqttService>;
+
 const QueuePeerService = {
   Ask: { needs: ({ json }, lookup) => toAskQueues(JSON.parse(json), lookup) },
 } satisfies ServiceRows<services.QueuePeerService>;
@@ -290,7 +305,7 @@ const byPath = (prefix: string, services: Record<string, Record<string, CallRow<
 
 /** The rows by the path of their method. */
 export const methodTable: ReadonlyMap<string, CallRow<never> | StreamRow> = new Map([
-  ...byPath("quire.v1", { ProduceService, FetchService, CopyService, GroupService, TransactionService, QueueService, AmqpService }),
+  ...byPath("quire.v1", { ProduceService, FetchService, CopyService, GroupService, TransactionService, QueueService, AmqpService, MqttService }),
   ...byPath("quire.v1", { ClusterService, AdminService, OperationsService, BackupService, StatisticsService, SecurityService, ConnectionService }),
   ...byPath("quire.internal.v1", { QueuePeerService, TransactionPeerService, AccessPeerService, OperationsPeerService }),
 ]);

@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LocalMappings } from "../../../../src/routing/mqtt/mappings/local-mappings.js";
 import type { Mappings } from "../../../../src/routing/mqtt/mappings-port.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
 
-const mappingsOf = (broker: SimBroker | undefined): Mappings => new LocalMappings(broker?.routing ?? assert.fail("the broker runs"));
+const mappingsOf = (broker: SimBroker | undefined): Mappings => broker?.routing?.mqtt.mappings ?? assert.fail("the broker runs");
 const sourcesOf = (mappings: Mappings): string[] => mappings.sources().map(({ topic, partition, firstOffset }) => `${topic}/${partition}@${firstOffset}`);
 const homeOf = (mappings: Mappings, name: string) => mappings.homeOf(name, Buffer.from(name));
 

@@ -1,0 +1,42 @@
+/** Lists and replaces the mappings for operators. */
+import { type CallContext, ownCall } from "../../../base/call-context.js";
+import { MQTT_LEVEL } from "../../../base/feature-level.js";
+import { checkMappingFilters, DEFAULT_MQTT_TOPIC, type MappingTable } from "../../../base/mqtt/mapping.js";
+import { checkTopicName } from "../../../base/names.js";
+import { topicNotFound } from "../../../base/refusals.js";
+import type { MappingsChange } from "../../../cluster/mqtt-info.js";
+import { awaitBrokers } from "../../await-brokers.js";
+import { askController } from "../../operations/ask-controller.js";
+import type { Routing } from "../../routing.js";
+import { checkReady } from "../../topics.js";
+import { newSources } from "./new-sources.js";
+
+export async function listMappings({ view, mqtt }: Routing): Promise<MappingTable> {
+  checkReady(view);
+  if (view.featureLevel >= MQTT_LEVEL) await mqtt.mappings.catchUp();
+  const { version, mappings, defaultPartitions } = view.mqtt;
+  return { version, mappings, defaultPartitions };
+}
+
+/** Resolves when the connected brokers use the new mappings. @throws QuireError INVALID_NAME, and the errors of `MqttAdmin.changeMqtt` */
+export async function setMappings(routing: Routing, change: MappingsChange, context: CallContext): Promise<MappingTable> {
+  const { view, mqtt } = routing;
+  const topics = change.mappings.map(({ topic }) => topic);
+  checkMappingFilters(change.mappings.map(({ filter }) => filter));
+  for (const topic of topics) checkTopicName(topic);
+  await mqtt.mappings.catchUp();
+  // A request with a misspelt topic must not create the default topic.
+  const missing = topics.find((topic) => topic !== DEFAULT_MQTT_TOPIC && view.topic(topic) === undefined);
+  if (missing !== undefined) throw topicNotFound(missing);
+  await mqtt.mappings.prepare();
+  // The caller needs no permission for the topics.
+  const added = await newSources(
+    routing,
+    topics,
+    ownCall(() => context.remainingMs(), context.signal),
+  );
+  const table = await askController(routing, { kind: "change-mqtt", command: { ...change, kind: "set-mqtt-mappings", added } }, context);
+  // The change is committed, so a failure to wait is no error.
+  await Promise.allSettled([mqtt.mappings.catchUp(), awaitBrokers(routing, { mqttVersion: table.version }, context)]);
+  return table;
+}
