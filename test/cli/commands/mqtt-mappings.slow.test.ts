@@ -4,7 +4,7 @@ import { InProcessCluster } from "../../support/in-process-cluster.js";
 import { ReusedQuire } from "../../support/reused-quire.js";
 
 test("the commands map, locate and unmap names, and say what a change does", async () => {
-  await using cluster = await InProcessCluster.start({ brokers: 1 });
+  await using cluster = await InProcessCluster.start({ brokers: 1, flags: ["--auth-mode", "optional", "--auth-allow-plaintext", "true"] });
   await using reused = new ReusedQuire();
   const quire = (line: string) => reused.run([...line.split(" "), "--brokers", cluster.addresses.join()]);
   const succeed = async (line: string): Promise<string> => {
