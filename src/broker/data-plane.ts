@@ -1,6 +1,6 @@
 import { QuireError } from "../base/errors.js";
 import { type NodeId, type Offset, type ReplicaSetId, type Term, offset as toOffset } from "../base/ids.js";
-import type { Metrics } from "../base/ports.js";
+import { type Metrics, noOpMetrics } from "../base/ports.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";
@@ -29,6 +29,7 @@ import { installedModules } from "./installed-modules.js";
 import { defaultKafkaGroupSettings, type KafkaGroupSettings } from "./kafka-groups/kafka-groups-port.js";
 import { LocalKafkaGroups } from "./kafka-groups/local-kafka-groups.js";
 import { BatchMergers } from "./merge/batch-merger.js";
+import type { LocalRetained } from "./mqtt/retained/local-retained.js";
 import { type ConfirmOptions, withConfirmedRange } from "./partition/confirm-read.js";
 import { Deadlines } from "./partition/deadlines.js";
 import { ModuleLeaderships } from "./partition/module-leaderships.js";
@@ -39,6 +40,7 @@ import { ServedPartitions } from "./partition/served-partitions.js";
 import { RefusedBatches } from "./producers/refused-batches.js";
 import { LocalQueues } from "./queues/local-queues.js";
 import type { QueueOptions } from "./queues/queue-services.js";
+import { Cursor } from "./read/cursor.js";
 import { type FetchOptions, fetch } from "./read/fetch.js";
 import { KafkaConversions } from "./read/kafka-conversions.js";
 import { confirmedRange, type ListedOffset, type ListOptions, listOffset } from "./read/list-offsets.js";
@@ -82,6 +84,7 @@ export class LocalDataPlane implements DataPlane {
   readonly transactions: LocalTransactions;
   readonly backup: LocalBackup;
   readonly kafkaGroups: LocalKafkaGroups;
+  readonly retained: LocalRetained;
   readonly traffic = new TrafficCounters();
   readonly pace: ReadPace;
   readonly partitions: ServedPartitions;
@@ -136,6 +139,16 @@ export class LocalDataPlane implements DataPlane {
     this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
     this.#writeCopy = { ...this.#produce, view, queues: this.queues };
     this.backup = new LocalBackup({ ...this.#fetch, records: options.records, view, groups, queues: this.queues });
+    const uncounted = { ...this.#fetch, reads: new ReadMetrics({ ...options, metrics: noOpMetrics }) };
+    this.retained = {
+      ...this.#confirm,
+      records: options.records,
+      clock,
+      time: options.time,
+      cursor: (at, position) => new Cursor({ ...uncounted, traffic: new TrafficCounters() }, at, position),
+      checkRoom: (at, bytes, replica) => checkRoom(this.#produce, at, bytes, replica),
+      cutLog: (at) => this.completeSegment(at),
+    };
   }
 
   get inflightBytes(): number {
@@ -193,7 +206,9 @@ export class LocalDataPlane implements DataPlane {
 
   async trim(at: TopicPartition, before: Offset): Promise<Offset> {
     await untilMarked(this.#confirm, at, before);
-    return await withConfirmedRange(this.#confirm, at, () => trim({ ...this.#confirm, queues: this.queues, timeoutMs: CONFIRM_MS_MAX }, at, before));
+    return await withConfirmedRange(this.#confirm, at, () =>
+      trim({ ...this.#confirm, retained: this.retained, queues: this.queues, timeoutMs: CONFIRM_MS_MAX }, at, before),
+    );
   }
 
   /** Deletes the records of expired segments, except those that queue groups still need. Resolves with the resulting log start offset. */
@@ -202,7 +217,7 @@ export class LocalDataPlane implements DataPlane {
     const before = await this.queues.beforeRetention(replica, segments);
     // The topic may have been deleted and created again meanwhile, and the offset means nothing in the new one.
     if (this.partitions.serving(at).replica !== replica) return replica.logStartOffset;
-    return await trim({ ...this.#confirm, timeoutMs: CONFIRM_MS_MAX }, at, before);
+    return await trim({ ...this.#confirm, retained: this.retained, timeoutMs: CONFIRM_MS_MAX }, at, before);
   }
 
   /** Appends an entry without an effect, which every release can apply. It completes the newest segment if that is old enough. */

@@ -2,6 +2,7 @@ import { compactionModules } from "./compaction/compaction-module.js";
 import { copiesModule } from "./copies/state/copies-module.js";
 import { groupOffsetsModule } from "./group-offsets/group-offsets-module.js";
 import { kafkaGroupsModule } from "./kafka-groups/kafka-groups-module.js";
+import { retainedModule } from "./mqtt/retained/retained-module.js";
 import type { PartitionModule } from "./partition/partition-module.js";
 import { producersModule } from "./producers/producers-module.js";
 import { queuesModule } from "./queues/queues-module.js";
@@ -15,5 +16,6 @@ export const installedModules: readonly PartitionModule[] = [
   kafkaGroupsModule,
   ...transactionModules,
   copiesModule,
+  retainedModule,
   ...compactionModules,
 ];

@@ -117,6 +117,7 @@ function createCompactor({ config, disk, ports, metrics, logger }: BrokerContext
     replicas: () => replicas.all(),
     view,
     queues: dataPlane.queues,
+    retained: dataPlane.retained,
     pace: dataPlane.pace,
     records: recordCodec,
     hasRoom: (bytes) => disk.space.admits(bytes),

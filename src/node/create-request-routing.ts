@@ -54,6 +54,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
       mqttBroker: {
         partitions: dataPlane.partitions,
         records: recordCodec,
+        retained: dataPlane.retained,
         logger: logger.child({ part: "mqtt" }),
         replicaOf: (id) => parts.replicas.get(id),
         pipeTo: (broker) => dialledPipe(parts.relayStreams, broker, "MqttPipe"),

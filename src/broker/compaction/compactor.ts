@@ -7,6 +7,7 @@ import { servedBytesMaxOf } from "../../base/topics/size-limits.js";
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { RecordCodec } from "../formats/record-codec.js";
+import type { LocalRetained } from "../mqtt/retained/local-retained.js";
 import { PartitionState } from "../partition/partition-state.js";
 import type { LocalQueues } from "../queues/local-queues.js";
 import type { ReadPace } from "../read/read-pace.js";
@@ -26,6 +27,7 @@ export interface CompactorOptions {
   readonly replicas: () => Iterable<Replica>;
   readonly view: Pick<ClusterView, "partitionOf" | "ready" | "self">;
   readonly queues: Pick<LocalQueues, "beforeCompaction">;
+  readonly retained?: Pick<LocalRetained, "beforeRemoval">;
   readonly pace: Pick<ReadPace, "turn" | "done">;
   readonly records: RecordCodec;
   /** Returns whether this broker's disk has room for this many more bytes, and reserves them if so. */
@@ -147,6 +149,7 @@ export class Compactor {
       pause,
       now: time.now(),
       isOldEnough: ({ baseOffset, acceptedMs }) => baseOffset < plan.oldTo || this.#hasAged(acceptedMs, settings),
+      beforeRemoval: (end) => this.#options.retained?.beforeRemoval?.(replica, end),
       tombstonesTo: plan.tombstonesTo,
       recordBytesMax: servedBytesMaxOf(settings),
       spanMsMax: hasRetention(settings) && settings.retentionMs > 0 ? settings.retentionMs * SPAN_OF_RETENTION : Number.POSITIVE_INFINITY,

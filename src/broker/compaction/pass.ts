@@ -26,6 +26,8 @@ export interface PassOptions {
   readonly now: Moment;
   /** Whether the records of a batch may be removed, as far as their age is concerned. */
   readonly isOldEnough: (batch: Fragment) => boolean;
+  /** Awaited before any record before `end` is removed. */
+  readonly beforeRemoval?: (end: number) => Promise<void> | undefined;
   /** The offset before which the time of the tombstones has passed. */
   readonly tombstonesTo: number;
   /** See `ChunkWriterOptions.spanMsMax`. */
@@ -77,6 +79,7 @@ export class Pass {
     const end = Math.min(nextOffset, partition.find(OpenTransactions)?.firstNeededOffset() ?? nextOffset);
     try {
       const cleanTo = await this.#noteKeys(Math.max(this.#start, this.#state.cleanTo), end);
+      await this.#options.beforeRemoval?.(cleanTo);
       await this.#rewrite(Math.max(cleanTo, this.#directory.compactedTo));
       await log.write({ kind: "end", cleanTo, tombstonesTo, hasTombstones: this.#hasTombstones, isPartial: this.#isPartial });
       return { cleanTo, removedRecords: this.#removedRecords, isPartial: this.#isPartial };

@@ -36,6 +36,13 @@ export class ByteWriter {
     this.bytes(Buffer.from(value));
   }
 
+  /** Writes a text whose characters are bytes. */
+  latin1(value: string): void {
+    this.number(value.length);
+    this.#reserve(value.length);
+    this.#length += this.#buffer.write(value, this.#length, "latin1");
+  }
+
   get length(): number {
     return this.#length;
   }
@@ -93,9 +100,19 @@ export class ByteReader {
   /** Returns a slice of the buffer. */
   bytes(): Buffer {
     const length = this.number();
-    this.#position += length;
+    return this.#buffer.subarray(this.#position, this.skip(length));
+  }
+
+  latin1(): string {
+    const length = this.number();
+    return this.#buffer.toString("latin1", this.#position, this.skip(length));
+  }
+
+  /** Returns the new position. */
+  skip(bytes: number): number {
+    this.#position += bytes;
     if (this.#position > this.#buffer.length) throw corruptEntry("bytes are incomplete");
-    return this.#buffer.subarray(this.#position - length, this.#position);
+    return this.#position;
   }
 
   text(): string {

@@ -2,6 +2,7 @@ import type { OpenBytePipe } from "../../base/byte-pipe.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import type { Logger } from "../../base/ports.js";
 import type { RecordCodec } from "../../broker/formats/record-codec.js";
+import type { LocalRetained } from "../../broker/mqtt/retained/local-retained.js";
 import type { ServedPartition, ServedPartitions } from "../../broker/partition/served-partitions.js";
 import type { BrokerInfo } from "../../cluster/view.js";
 
@@ -9,6 +10,7 @@ import type { BrokerInfo } from "../../cluster/view.js";
 export interface MqttBroker {
   readonly partitions: ServedPartitions;
   readonly records: RecordCodec;
+  readonly retained: LocalRetained;
   readonly logger: Logger;
   replicaOf(id: ReplicaSetId): ServedPartition["replica"] | undefined;
   pipeTo(broker: BrokerInfo): OpenBytePipe;

@@ -1,0 +1,131 @@
+import { QuireError } from "../../../base/errors.js";
+import { offset as toOffset } from "../../../base/ids.js";
+import { limits } from "../../../base/limits.js";
+import type { CountDropped } from "../../../base/mqtt/losses.js";
+import type { StoredMessage } from "../../../base/mqtt/message.js";
+import { MqttHeader, messageOfRecord } from "../../../base/mqtt/message-record.js";
+import { BodyFormat, type Frame, hasPlainBody, isCompressed } from "../../../base/records/frame.js";
+import type { Cursor } from "../../read/cursor.js";
+import { earliestOffset, readableOffset } from "../../readable-range.js";
+import { type Copy, copyOfMessage } from "./retained-entry.js";
+import { retainedLimits } from "./retained-limits.js";
+import type { RetainedStore } from "./retained-store.js";
+
+export interface IndexerOptions {
+  /** Returns the offset from which records are messages; infinity if the partition is no source. */
+  readonly firstOffset: () => number;
+  readonly admits: (message: StoredMessage) => boolean;
+  /** Updates the mappings that `admits` uses. */
+  readonly catchUp: () => Promise<void>;
+  readonly dropped: CountDropped;
+}
+
+interface Found {
+  readonly message: StoredMessage;
+  readonly copy: Copy;
+}
+
+const RETAIN = Buffer.from(MqttHeader.retain);
+
+/** Follows the readable records of a partition, and copies the retained messages among them to the store. */
+export class Indexer {
+  readonly #store: RetainedStore;
+  readonly #options: IndexerOptions;
+  readonly #cursor: Cursor;
+  /** Ahead of the stored `indexedTo` by records that change nothing. */
+  #scannedTo: number;
+  #unsavedBytes = 0;
+  #step: Promise<void> | undefined;
+
+  constructor(store: RetainedStore, options: IndexerOptions) {
+    this.#store = store;
+    this.#options = options;
+    this.#scannedTo = store.state.progress.indexedTo;
+    this.#cursor = store.local.cursor(store.at, toOffset(0));
+  }
+
+  /** The table reflects all records before this offset. */
+  get position(): number {
+    return Math.max(this.#scannedTo, this.#options.firstOffset(), earliestOffset(this.#store.replica));
+  }
+
+  /** Resolves when `position` has reached an offset. Calls share their work. @throws QuireError */
+  async reach(end: number = readableOffset(this.#store.replica)): Promise<void> {
+    while (this.position < end) {
+      if (end > readableOffset(this.#store.replica)) throw this.#store.notReady(`offset ${end} is not readable yet`);
+      this.#step ??= this.#scan().finally(() => {
+        this.#step = undefined;
+      });
+      await this.#step;
+    }
+  }
+
+  async #scan(): Promise<void> {
+    const { stepBytes, sliceRows, checkpointBytes } = retainedLimits;
+    const from = this.position;
+    await this.#store.pause();
+    if (this.#cursor.position !== from) this.#cursor.seek(toOffset(from));
+    const frames = await this.#cursor.read(stepBytes, true, () => true);
+    const found: Found[] = [];
+    let bytes = 0;
+    for (const frame of frames) {
+      this.#unsavedBytes += frame.body.length;
+      if (!isCompressed(frame) && !frame.body.includes(RETAIN)) continue;
+      for await (const each of this.#retainedIn(frame, from)) {
+        bytes += each.copy.key.length + each.copy.value.length;
+        if (found.push(each) < sliceRows && bytes < stepBytes) continue;
+        await this.#save(found.splice(0), each.message.offset + 1);
+        bytes = 0;
+      }
+    }
+    if (found.length > 0 || this.#unsavedBytes >= checkpointBytes) await this.#save(found, this.#cursor.position);
+    this.#store.check();
+    this.#scannedTo = this.#cursor.position;
+  }
+
+  async *#retainedIn(frame: Frame, from: number): AsyncGenerator<Found> {
+    const { body, ends } = await this.#unpack(frame);
+    const { records } = this.#store.local;
+    for (let at = Math.max(0, from - frame.baseOffset), hit = -1, decoded = 0; at < ends.length; at++) {
+      const [start, end] = [ends[at - 1] ?? 0, ends[at] as number];
+      if (hit < start) hit = body.indexOf(RETAIN, start);
+      if (hit < 0) return;
+      if (hit >= end) continue;
+      const record = body.subarray(start, end);
+      const { key, value, headers, timestampDeltaMs } = records.decode(record);
+      const message = messageOfRecord({ key, value, headers, timestampMs: frame.batch.baseTimestampMs + timestampDeltaMs }, frame.baseOffset + at);
+      if (message?.retain === true) yield { message, copy: copyOfMessage(message, record, frame.acceptedTimeMs) };
+      if (++decoded % retainedLimits.sliceRows === 0) await this.#store.pause();
+    }
+  }
+
+  /** An unreadable batch has no records here. Otherwise one writer could stop all subscriptions, and retention too. */
+  async #unpack(frame: Frame): Promise<{ readonly body: Buffer; readonly ends: ArrayLike<number> }> {
+    const { local, pause, at } = this.#store;
+    const { baseOffset, batch } = frame;
+    let { body } = frame;
+    try {
+      if (frame.bodyFormat === BodyFormat.kafkaBatch) body = await local.records.fromKafka({ baseOffset, baseTimestampMs: batch.baseTimestampMs, body }, pause);
+      else if (!hasPlainBody(frame)) body = await local.records.uncompress(frame);
+      if (body.includes(RETAIN)) return { body, ends: (await local.records.layoutInSlices(body, batch.recordCount, pause, limits.largeBatchBytes)).ends };
+    } catch (thrown) {
+      if (!(thrown instanceof QuireError) || thrown.reason === "NOT_READY") throw thrown;
+      this.#options.dropped("foreign_record", batch.recordCount, { ...at, offset: baseOffset, why: thrown.message });
+    }
+    return { body, ends: [] };
+  }
+
+  async #save(found: readonly Found[], indexedTo: number): Promise<void> {
+    const store = this.#store;
+    const { admits, catchUp } = this.#options;
+    const admitted = (): Found[] => found.filter(({ message }) => admits(message));
+    let kept = admitted();
+    if (kept.length < found.length) kept = await catchUp().then(admitted);
+    const newest = [...new Map(kept.map(({ copy }) => [copy.key, copy])).values()];
+    // An interrupted write may have stored later records already.
+    const isNew = ({ key, offset }: Copy): boolean => (store.state.table.get(key)?.offset ?? -1) < offset;
+    await store.exclusively(() => store.add(newest.filter(isNew), { indexedTo }));
+    this.#scannedTo = indexedTo;
+    this.#unsavedBytes = 0;
+  }
+}
