@@ -202,6 +202,16 @@ export const hostNames = ({ doc }: { doc: string }): Setting<readonly string[]> 
     normalize: (item) => item.toLowerCase(),
   });
 
+/** Returns a setting for a list of the origins of web pages. A sandboxed page or a local file has the origin `null`. */
+export const origins = ({ doc }: { doc: string }): Setting<readonly string[]> =>
+  textList({
+    doc,
+    accepts: "origin, …",
+    problemOf: (item) =>
+      /^(\*|null|[a-z][\w+.-]*:\/\/[^\s/*]*)$/i.test(item) ? undefined : "is not an origin such as https://app.example.com, without a path",
+    normalize: (item) => item.toLowerCase(),
+  });
+
 /** Returns a setting for a list of user names, such as `admin,oidc:ada`. */
 export const userNames = ({ doc }: { doc: string }): Setting<readonly string[]> =>
   textList({ doc, accepts: "user, …", problemOf: (item) => (/^[^\s*]+$/.test(item) ? undefined : "is not the name of a user") });

@@ -1,5 +1,5 @@
 /** The table of listeners: the protocols that a broker can serve beside gRPC, each on a port of its own. README.md says what follows from a row. */
-import { AMQP_LEVEL, KAFKA_LEVEL } from "../base/feature-level.js";
+import { AMQP_LEVEL, KAFKA_LEVEL, MQTT_LEVEL } from "../base/feature-level.js";
 
 export interface ListenerRow<Name extends string = string> {
   /** The section of the protocol's settings, its flag, its key in the addresses of a broker, and its port in Kubernetes. Lower-case letters and digits. */
@@ -36,6 +36,14 @@ const rows = [
     featureLevel: AMQP_LEVEL,
     clientsFindLeaders: false,
     connectWith: (addresses) => addresses.map((address) => `amqp://${address}`).join(" "),
+  },
+  {
+    name: "mqtt",
+    title: "MQTT",
+    usualPort: 1883,
+    featureLevel: MQTT_LEVEL,
+    clientsFindLeaders: false,
+    connectWith: (addresses) => addresses.map((address) => `mqtt://${address}`).join(" "),
   },
 ] as const satisfies readonly ListenerRow[];
 

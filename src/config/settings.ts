@@ -3,8 +3,9 @@
  * `produce.batchBytesMax` is `QUIRE_PRODUCE_BATCH_BYTES_MAX`, and the flag is `--produce-batch-bytes-max`.
  */
 import { KIB, limits, MIB, timing } from "../base/limits.js";
+import { mqttLimits } from "../base/mqtt/mqtt-limits.js";
 import { topicBounds } from "../base/topics/number-bounds.js";
-import { address, addresses, bytes, choice, duration, founders, hostNames, integer, type Setting, text, userNames, yesOrNo } from "./kinds.js";
+import { address, addresses, bytes, choice, duration, founders, hostNames, integer, origins, type Setting, text, userNames, yesOrNo } from "./kinds.js";
 import { listenerSettings } from "./listener-settings.js";
 
 const SECOND_MS = 1000;
@@ -99,6 +100,45 @@ export const settings = {
       lengthMin: 1,
       lengthMax: 255,
       doc: "Version that this broker reports to AMQP clients, which read it as a RabbitMQ version.",
+    }),
+    "mqtt.inflightMax": integer({
+      default: 64,
+      min: 1,
+      max: mqttLimits.inflight,
+      doc: "Maximum number of unacknowledged messages that an MQTT client is sent. Its Receive Maximum can lower it.",
+    }),
+    "mqtt.queuedMax": integer({
+      default: 100_000,
+      min: 1,
+      max: mqttLimits.queuedPerBroker,
+      doc: "Maximum number of messages that wait in memory for a slow MQTT client. The backlog of a lasting session does not count.",
+    }),
+    "mqtt.receiveMax": integer({
+      default: 1_024,
+      min: 1,
+      max: 65_535,
+      doc: "Maximum number of unacknowledged messages that the broker takes from an MQTT client.",
+    }),
+    "mqtt.packetBytesMax": bytes({
+      default: 2 * MIB,
+      min: KIB,
+      max: 17 * MIB,
+      doc: "Maximum size of a packet from an MQTT client. A message must also fit into a record of its topic.",
+    }),
+    "mqtt.sessionExpiryMsMax": duration({
+      default: 30 * DAY_MS,
+      min: 0,
+      max: 3_650 * DAY_MS,
+      doc: "Longest time for which an MQTT session outlives its connection. Lasting sessions of MQTT 3.1.1 get this time.",
+    }),
+    "mqtt.keepAliveMsMax": duration({
+      default: 0,
+      min: 0,
+      max: 64_800 * SECOND_MS,
+      doc: "Keep-alive for MQTT 5 clients that ask for a longer one or for none. 0: no limit.",
+    }),
+    "mqtt.origins": origins({
+      doc: "Web pages that may use MQTT without a password or token, beside those on `localhost` and on the broker's host. `*`: all.",
     }),
   }),
 

@@ -8,7 +8,7 @@ import type { ListenerPort, SocketProtocol } from "./listener.js";
 export type ReportClose = (host: string, error: unknown) => void;
 
 /** Returns "a Kafka" or "an AMQP". */
-export const withArticle = (title: string): string => `${/^[aeiou]/i.test(title) ? "an" : "a"} ${title}`;
+export const withArticle = (title: string): string => `${/^([aeiou]|MQTT)/i.test(title) ? "an" : "a"} ${title}`;
 
 /** Returns the function that logs and counts why the connections of one protocol are closed. A broken invariant stops the process. */
 export function closeReports(

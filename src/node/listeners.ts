@@ -29,6 +29,7 @@ type CreateListener = (parts: ListenerParts, context: BrokerContext, broker: Bro
 const creators: Readonly<Record<ProtocolName, CreateListener>> = {
   kafka: createKafkaListener,
   amqp: createAmqpListener,
+  mqtt: createMqttListener,
 };
 
 /** The listeners of one broker that are on. */
@@ -85,6 +86,12 @@ async function createKafkaListener(parts: ListenerParts, { config }: BrokerConte
 async function createAmqpListener(parts: ListenerParts, { config }: BrokerContext): Promise<Listener> {
   const { AmqpListener } = await import("../protocols/amqp/amqp-listener.js");
   return new AmqpListener({ ...parts, settings: config.amqp });
+}
+
+async function createMqttListener({ port, sockets, routing }: ListenerParts, { config }: BrokerContext): Promise<Listener> {
+  const { mqttListener } = await import("../protocols/mqtt/mqtt-listener.js");
+  const hosts = [port.advertise, config.advertise, ...config.http.hosts].map(hostNameOf);
+  return mqttListener({ port, sockets, hosts, settings: config.mqtt, sessions: routing.mqtt.sessions, clock: routing.clock, random: routing.random });
 }
 
 async function createAmqpManagement(sockets: SocketServer, context: BrokerContext, { routing, statistics, guards }: BrokerParts): Promise<Listener> {

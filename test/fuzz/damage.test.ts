@@ -8,6 +8,7 @@ import { kafkaBatchTargets } from "./kafka-batch-targets.js";
 import { kafkaTargets } from "./kafka-targets.js";
 import { logTargets } from "./log-targets.js";
 import { allocatedDuring, keptAfter } from "./memory.js";
+import { mqttTargets } from "./mqtt-targets.js";
 import { drawFrom, mutate } from "./mutator.js";
 import { requestTargets } from "./request-targets.js";
 import { schemaTargets } from "./schema-targets.js";
@@ -42,6 +43,7 @@ for (const target of [
   ...kafkaTargets,
   ...kafkaBatchTargets,
   ...amqpTargets,
+  ...mqttTargets,
 ]) {
   test(`${target.name}: damaged bytes are parsed or refused with a known error, in bounded memory`, async () => {
     const valid = await target.valid();

@@ -16,6 +16,7 @@ const { amqpTargets } = await import("./amqp-targets.js");
 const { filterTargets } = await import("./filter-targets.js");
 const { kafkaTargets } = await import("./kafka-targets.js");
 const { logTargets } = await import("./log-targets.js");
+const { mqttTargets } = await import("./mqtt-targets.js");
 const { wireTargets } = await import("./wire-targets.js");
 const { GROUP_MAGIC_BYTES, readGroup } = await import("../../src/storage/journal/journal-codec.js");
 
@@ -30,7 +31,7 @@ async function blocksSinceLastCall(): Promise<number> {
   return ranges.reduce((sum, { count }) => sum + count, 0);
 }
 
-for (const target of [...wireTargets, ...logTargets, ...kafkaTargets, ...filterTargets, ...amqpTargets]) {
+for (const target of [...wireTargets, ...logTargets, ...kafkaTargets, ...filterTargets, ...amqpTargets, ...mqttTargets]) {
   test(`${target.name}: the work is linear in the size of the input`, async () => {
     const valid = await target.valid();
     await blocksSinceLastCall();

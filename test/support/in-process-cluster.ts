@@ -23,12 +23,14 @@ export interface ClusterOptions {
   readonly kafka?: boolean;
   /** Whether brokers in this process listen for AMQP clients. Default: false. */
   readonly amqp?: boolean;
+  /** Whether brokers in this process listen for MQTT clients. Default: false. */
+  readonly mqtt?: boolean;
 }
 
 /** Flags for a test that sends requests to a leader or a follower, and restarts no broker: a slow machine then causes no election. */
 export const STEADY_LEADERS: readonly string[] = ["--timing-election-timeout-ms", "60s"];
 
-type Addresses = Readonly<Record<"client" | "peer" | "http" | "kafka" | "amqp", string>>;
+type Addresses = Readonly<Record<"client" | "peer" | "http" | "kafka" | "amqp" | "mqtt", string>>;
 
 /**
  * Brokers in the test's own process, with real ports on the loopback interface and real folders. They share their compiled code, so they need much less CPU
@@ -81,6 +83,11 @@ export class InProcessCluster implements AsyncDisposable {
     return this.#options.amqp ? this.#addresses.map(({ amqp }) => amqp) : [];
   }
 
+  /** The addresses for MQTT clients, in the order of the node ids. Empty without `mqtt`. */
+  get mqttAddresses(): readonly string[] {
+    return this.#options.mqtt ? this.#addresses.map(({ mqtt }) => mqtt) : [];
+  }
+
   /** The founders, then the brokers that joined later. */
   get brokers(): readonly InProcessBroker[] {
     return this.#brokers;
@@ -126,7 +133,7 @@ export class InProcessCluster implements AsyncDisposable {
 
   /** @param clusterFlags the flags with which the broker finds its cluster */
   #add(addresses: Addresses, clusterFlags: readonly string[]): InProcessBroker {
-    const { flags = [], flagsOf, http, kafka, amqp } = this.#options;
+    const { flags = [], flagsOf, http, kafka, amqp, mqtt } = this.#options;
     const nodeId = this.#addresses.push(addresses);
     const broker = new InProcessBroker({
       nodeId,
@@ -136,6 +143,7 @@ export class InProcessCluster implements AsyncDisposable {
         ...["--listen", addresses.client, "--peer-listen", addresses.peer],
         ...["--http-listen", http ? addresses.http : "off", "--kafka-listen", kafka ? addresses.kafka : "off"],
         ...(amqp ? ["--amqp-listen", addresses.amqp] : []),
+        ...(mqtt ? ["--mqtt-listen", addresses.mqtt] : []),
         ...flags,
         ...(flagsOf?.(nodeId) ?? []),
       ],
@@ -146,6 +154,6 @@ export class InProcessCluster implements AsyncDisposable {
 }
 
 async function freeAddresses(): Promise<Addresses> {
-  const [client = "", peer = "", http = "", kafka = "", amqp = ""] = (await freePorts(5)).map((port) => `127.0.0.1:${port}`);
-  return { client, peer, http, kafka, amqp };
+  const [client = "", peer = "", http = "", kafka = "", amqp = "", mqtt = ""] = (await freePorts(6)).map((port) => `127.0.0.1:${port}`);
+  return { client, peer, http, kafka, amqp, mqtt };
 }

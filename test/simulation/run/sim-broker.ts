@@ -7,6 +7,7 @@ import { type RunningBroker, startBroker } from "../../../src/node/broker.js";
 import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";
 // A broker loads its listener on demand. That takes real time, during which the simulated time would go on.
 import "../../../src/protocols/amqp/amqp-listener.js";
+import "../../../src/protocols/mqtt/mqtt-listener.js";
 import type { LocalReplicaManager } from "../../../src/replica/replica-manager.js";
 import type { Routing } from "../../../src/routing/routing.js";
 import { listenerFlags } from "../../../src/testing/broker-configs.js";
