@@ -17,7 +17,7 @@ x-broker: &broker
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   ulimits:
-    nofile: 65536
+    nofile: 262144
 
 x-settings: &settings
   QUIRE_PEERS: 1@broker-1:9801,2@broker-2:9801,3@broker-3:9801

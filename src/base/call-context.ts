@@ -8,7 +8,7 @@ export interface Caller {
   readonly principal: string | undefined;
   /** The kind of credentials with which the caller has logged in. Absent for an anonymous caller. */
   readonly credential?: CredentialKind;
-  /** The roles that the caller's JWT names. The roles of stored users are in the cluster metadata. */
+  /** The roles that the caller's JWT names, or the role of its fleet. The roles of stored users are in the cluster metadata. */
   readonly roles?: readonly string[];
   /** Present if the JWT does not list all roles of the caller. The denials of every role of JWTs then apply. */
   readonly hasUnknownRoles?: true;

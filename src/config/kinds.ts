@@ -1,5 +1,6 @@
 /** The kinds of settings. Each kind parses values from text, JSON and YAML, checks their bounds and formats them. */
 
+import { isStoredName } from "../base/access/access-names.js";
 import { addressProblem } from "../base/address.js";
 import { limits } from "../base/limits.js";
 import { shown } from "../base/shown.js";
@@ -215,5 +216,17 @@ export const origins = ({ doc }: { doc: string }): Setting<readonly string[]> =>
 /** Returns a setting for a list of user names, such as `admin,oidc:ada`. */
 export const userNames = ({ doc }: { doc: string }): Setting<readonly string[]> =>
   textList({ doc, accepts: "user, …", problemOf: (item) => (/^[^\s*]+$/.test(item) ? undefined : "is not the name of a user") });
+
+/** Returns a setting for a list of fleets with a file each, such as `sensors=/etc/quire/sensors.crt`. */
+export const fleetFiles = ({ doc }: { doc: string }): Setting<readonly { readonly fleet: string; readonly file: string }[]> =>
+  listOf<{ fleet: string; file: string }>({
+    doc,
+    accepts: "fleet=file, …",
+    parseItem(item) {
+      const [, fleet = "", file = ""] = /^([^=]+)=(.+)$/.exec(item) ?? [];
+      return isStoredName(fleet) ? { fleet, file } : "is not fleet=file, with a name from a-z 0-9 . _ - @";
+    },
+    show: ({ fleet, file }) => `${fleet}=${file}`,
+  });
 
 const firstDuplicate = (items: readonly string[]): string | undefined => items.find((item, at) => items.indexOf(item) !== at);

@@ -1,10 +1,18 @@
 /** Finds settings of security that cannot work together, or that promise a protection which the broker would not have. */
+import { DEVICE_PREFIX, isStoredName } from "../base/access/access-names.js";
 import { isLoopbackHost } from "../base/address.js";
 import type { Resolved } from "./settings.js";
 
 const SET_TLS = "set tls.certFile, tls.keyFile and tls.caFile (`quire certs --help` says how to make them)";
 
-export const securityContradictions = (resolved: Resolved): string[] => [...tls(resolved), ...logins(resolved), ...jwt(resolved), ...required(resolved)];
+export const securityContradictions = (resolved: Resolved): string[] => [
+  ...tls(resolved),
+  ...logins(resolved),
+  ...jwt(resolved),
+  ...fleets(resolved),
+  ...anonymous(resolved),
+  ...required(resolved),
+];
 
 function tls({ config: { tls: files }, origins }: Resolved): string[] {
   const missing = (["certFile", "keyFile", "caFile"] as const).filter((name) => files[name] === "").map((name) => `tls.${name}`);
@@ -20,6 +28,23 @@ function logins({ config }: Resolved): string[] {
   const { mode, allowPlaintext } = config.auth;
   if (mode === "off" || allowPlaintext || config.tls.certFile !== "") return [];
   return [`auth.mode is ${mode}, but nobody can log in, because credentials need TLS; ${SET_TLS}, or auth.allowPlaintext to true if the network encrypts`];
+}
+
+function fleets({ config: { tls: files, auth } }: Resolved): string[] {
+  const problems = auth.administrators
+    .filter((name) => name.startsWith(DEVICE_PREFIX))
+    .map((name) => `auth.administrators has ${name}, so the authority of a fleet could issue an administrator's certificate; remove it`);
+  if (files.deviceCaFiles.length > 0 && files.certFile === "")
+    problems.push(`tls.deviceCaFiles is set, but devices can show certificates only with TLS; ${SET_TLS}`);
+  return problems;
+}
+
+function anonymous({ config: { mqtt, auth, security } }: Resolved): string[] {
+  const user = mqtt.anonymousUser;
+  if (user === "") return [];
+  if (!isStoredName(user)) return [`mqtt.anonymousUser is ${JSON.stringify(user)}, which is not the name of a user; use characters from a-z 0-9 . _ - @`];
+  if (auth.administrators.includes(user)) return [`mqtt.anonymousUser is ${user}, who is in auth.administrators, so no rule would apply; choose another name`];
+  return security.required ? ["security.required is true, but mqtt.anonymousUser admits clients without a login; remove one of the two settings"] : [];
 }
 
 function jwt({ config }: Resolved): string[] {

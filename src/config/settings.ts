@@ -5,7 +5,22 @@
 import { KIB, limits, MIB, timing } from "../base/limits.js";
 import { mqttLimits } from "../base/mqtt/mqtt-limits.js";
 import { topicBounds } from "../base/topics/number-bounds.js";
-import { address, addresses, bytes, choice, duration, founders, hostNames, integer, origins, type Setting, text, userNames, yesOrNo } from "./kinds.js";
+import {
+  address,
+  addresses,
+  bytes,
+  choice,
+  duration,
+  fleetFiles,
+  founders,
+  hostNames,
+  integer,
+  origins,
+  type Setting,
+  text,
+  userNames,
+  yesOrNo,
+} from "./kinds.js";
 import { listenerSettings } from "./listener-settings.js";
 
 const SECOND_MS = 1000;
@@ -137,6 +152,17 @@ export const settings = {
       max: 64_800 * SECOND_MS,
       doc: "Keep-alive for MQTT 5 clients that ask for a longer one or for none. 0: no limit.",
     }),
+    "mqtt.connectionsMax": integer({
+      default: 150_000,
+      min: 1,
+      max: 1_000_000,
+      doc: "Maximum number of MQTT connections of this broker. They get at most three quarters of its limit of open files.",
+    }),
+    "mqtt.anonymousUser": text({
+      default: "",
+      lengthMax: 128,
+      doc: "Admits MQTT clients without credentials, under the rules and quotas of this user. Without it, `auth.mode` decides.",
+    }),
     "mqtt.origins": origins({
       doc: "Web pages that may use MQTT without a password or token, beside those on `localhost` and on the broker's host. `*`: all.",
     }),
@@ -146,6 +172,9 @@ export const settings = {
   "tls.keyFile": file("PEM file with the private key of `tls.certFile`."),
   "tls.caFile": file("PEM file with the authorities that issue the certificates of brokers."),
   "tls.clientCaFile": file("PEM file with the authorities that issue the certificates of users. Without it, no user can log in with a certificate."),
+  "tls.deviceCaFiles": fleetFiles({
+    doc: "PEM files with the authorities of fleets. Their certificates log in as `device:FLEET:NAME` with the role `device:FLEET`, and need no stored user.",
+  }),
   "tls.mode": choice({
     default: "require",
     of: ["allow", "prefer", "require"],

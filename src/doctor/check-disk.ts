@@ -127,6 +127,6 @@ export function judgeOpenFiles(limits: string, { logs, whose }: { readonly logs:
   if (limit > logs + SPARE_FILES) return ok("disk", summary);
   return warning("disk", summary, {
     meaning: `The broker needs one for each of its ${formatCount(logs)} logs and for each connection. At the limit, replicas stop and connections fail.`,
-    remedy: "Set LimitNOFILE=65536 in the unit of systemd, or --ulimit nofile=65536 for a container, and restart the broker.",
+    remedy: "Set LimitNOFILE=262144 in the unit of systemd, or --ulimit nofile=262144 for a container, and restart the broker.",
   });
 }

@@ -1,4 +1,3 @@
-import { setMaxListeners } from "node:events";
 import { type Caller, countdown } from "../base/call-context.js";
 import type { QuireError } from "../base/errors.js";
 import { onAbort } from "../base/on-abort.js";
@@ -10,6 +9,9 @@ import type { SessionCall } from "../security/session-call.js";
 import type { ConnectionSecurity } from "../tls/connection-security.js";
 import type { ClientGuards } from "./client-guards.js";
 import type { AcceptedConnection, ClientConnection } from "./connections/client-connection.js";
+import { LastingCall } from "./lasting-call.js";
+import { LazyAbort } from "./lazy-abort.js";
+import type { FleetSettings } from "./listener-limits.js";
 import { SessionLogin } from "./session-login.js";
 import { SessionQuota } from "./session-quota.js";
 
@@ -20,6 +22,7 @@ export interface ClientSessionOptions {
   /** The client's `host:port`. */
   readonly address: string;
   readonly security: ConnectionSecurity;
+  readonly fleet?: FleetSettings | undefined;
   /** Closes the connection at once, because its login was revoked or has expired. */
   disconnect(why: QuireError): void;
   /** Puts the connection into the list of connections. Absent if a gRPC server has accepted it, because that server lists it. */
@@ -41,24 +44,18 @@ export class ClientSession {
   readonly #guards: ClientGuards;
   readonly #clock: Clock;
   readonly #options: ClientSessionOptions;
-  readonly #cancelled = new AbortController();
-  readonly #closed = new AbortController();
+  readonly #cancelled = new LazyAbort();
+  readonly #closed = new LazyAbort();
   readonly #listed: ClientConnection | undefined;
   #quota: SessionQuota | undefined;
 
   constructor(guards: ClientGuards, clock: Clock, options: ClientSessionOptions) {
-    const { protocol, address, security, messages, disconnect, listing } = options;
+    const { protocol, address, security, listing } = options;
     this.#guards = guards;
     this.#clock = clock;
     this.#options = options;
-    setMaxListeners(0, this.signal);
-    const ended = (why: QuireError): void => {
-      this.cancel(why);
-      disconnect(why);
-    };
-    this.#listed = listing && guards.connections.add({ ...listing, protocol, address, isEncrypted: security.isEncrypted });
-    const identified = (login: Login | undefined, clientId: string): void => this.#listed?.identify(login && callerOf(login), boundedClientId(clientId));
-    this.login = new SessionLogin(guards, { address, security, messages, signal: this.signal, ended, identified });
+    this.#listed = listing && guards.connections.add({ traffic: listing.traffic, close: listing.close, protocol, address, isEncrypted: security.isEncrypted });
+    this.login = new SessionLogin(guards, options, this);
   }
 
   /** The client's `host:port`. */
@@ -78,18 +75,17 @@ export class ClientSession {
 
   /** Returns the quotas of the user with this client id, and counts the connection for them. @throws QuireError THROTTLED if they allow no further connection */
   quotaOf(givenId: string): SessionQuota {
-    const [user, clientId] = [this.login.current?.user, boundedClientId(givenId)];
+    const [user, clientId] = [this.login.user, boundedClientId(givenId)];
     const known = this.#quota;
     if (known !== undefined && known.client.user === user && known.client.clientId === clientId) return known;
-    this.closed.throwIfAborted();
-    const connection = { address: this.#options.address, whenClosed: (closed: () => void) => void onAbort(this.closed, closed) };
-    this.#quota = new SessionQuota(this.#guards.quotas, { user, clientId }, connection);
+    if (this.#closed.reason !== undefined) throw this.#closed.reason;
+    this.#quota = new SessionQuota(this.#guards.quotas, { user, clientId }, this);
     known?.close();
     return this.#quota;
   }
 
   /** Begins a request or a subscription, if the login is still valid. @throws QuireError the refusal of the login, NOT_READY, THROTTLED */
-  call(name: string, { clientId, timeoutMs, signal = this.signal }: CallOptions): SessionCall {
+  call(name: string, { clientId, timeoutMs, signal }: CallOptions): SessionCall {
     const { authorizer, audit } = this.#guards;
     this.login.checkValid();
     const quota = this.quotaOf(clientId);
@@ -97,12 +93,32 @@ export class ClientSession {
     const method = `${this.#options.protocol}/${name}`;
     this.#listed?.countRequest();
     this.#listed?.identify(caller, quota.client.clientId);
-    const context = { caller, forwarded: false, signal, remainingMs: countdown(this.#clock, timeoutMs), subscriptions: this.#listed?.subscriptions };
+    const subscriptions = this.#listed?.subscriptions;
+    if (this.#options.fleet !== undefined && signal === undefined && timeoutMs === Number.POSITIVE_INFINITY) {
+      return new LastingCall({ guards: this.#guards, session: this, caller, method, quota, subscriptions });
+    }
+    const context = { caller, forwarded: false, signal: signal ?? this.signal, remainingMs: countdown(this.#clock, timeoutMs), subscriptions };
     const auditChange = (object: object, outcome: string): void => audit(changeEvent(caller, method, object, outcome));
-    return Object.assign(context, authorizer.accessOf(context, method), quota.ofCall(signal), { auditChange });
+    return Object.assign(context, authorizer.accessOf(context, method), quota.ofCall(context), { auditChange });
+  }
+
+  whenClosed(closed: () => void): void {
+    onAbort(this.closed, closed);
+  }
+
+  /** See `LoginOwner`. */
+  identified(login: Login | undefined, clientId: string): void {
+    this.#listed?.identify(login && callerOf(login), boundedClientId(clientId));
+  }
+
+  /** See `LoginOwner`. */
+  loginEnded(why: QuireError): void {
+    this.cancel(why);
+    this.#options.disconnect(why);
   }
 
   cancel(why: QuireError): void {
+    this.login.cancel(why);
     this.#cancelled.abort(why);
   }
 
@@ -118,6 +134,6 @@ export class ClientSession {
   #callerOf(clientId: string): Caller {
     const { address } = this.#options;
     const login = this.login.current;
-    return login === undefined ? { principal: undefined, address } : { ...callerOf(login), address, ...(clientId !== "" && { clientId }) };
+    return login === undefined ? { principal: this.login.user, address } : { address, ...callerOf(login), ...(clientId !== "" && { clientId }) };
   }
 }

@@ -1,7 +1,7 @@
 import { KIB, limits, MIB } from "../base/limits.js";
 import { STRANGER_CONNECTIONS_MAX } from "../wire/server/stranger-limits.js";
 
-/** The limits of all protocols on sockets together. */
+/** The limits of all protocols on sockets together. The ports for fleets count their connections and unsent bytes separately. */
 export interface ListenerLimits {
   readonly connections: number;
   /** The number of connections that must log in and have not done so. A further one closes the oldest. */
@@ -34,3 +34,22 @@ export const listenerLimits: ListenerLimits = {
   unsentBytes: 256 * MIB,
   stalledMs: 5_000,
 };
+
+/** Marks a port for many small clients that may all connect at once. All such ports of a broker have the same settings, and share their limits. */
+export interface FleetSettings {
+  readonly connectionsMax: number;
+  /** Admits clients without credentials under the rules of this user. If it is empty, `auth.mode` decides. */
+  readonly anonymousUser: string;
+}
+
+export const fleetLimits = {
+  /** Connections whose credentials wait for their check do not count, because the queues of the logins limit them. */
+  strangers: 5_000,
+  /** The system lowers it to its own limit, which is `net.core.somaxconn` on Linux. */
+  listenBacklog: 65_535,
+  tlsQueue: { connections: 5_000, waitMs: 60_000 },
+  /** The share of the process's file descriptors for devices. The logs and the other ports need the rest. */
+  descriptorShare: 0.75,
+  /** The same for one port, including the connections before and in their TLS handshakes. */
+  descriptorShareWithHandshakes: 0.8,
+} as const;

@@ -5,7 +5,7 @@ import type { Routing } from "../routing/routing.js";
 import type { LoginMessages } from "../security/logins/login-policy.js";
 import type { ClientSession, ClientSessionOptions } from "./client-session.js";
 import type { CloseReason } from "./connection-refusal.js";
-import type { ListenerLimits } from "./listener-limits.js";
+import type { FleetSettings, ListenerLimits } from "./listener-limits.js";
 import type { RequestBudget } from "./request-budget.js";
 import type { ByteSocket } from "./socket-port.js";
 
@@ -26,6 +26,7 @@ export interface ListenerPort {
   readonly advertise: string;
   /** The setting of `listen`. Default: `NAME.listen`. */
   readonly setting?: string;
+  readonly fleet?: FleetSettings;
 }
 
 export type OpenSession = (options: ClientSessionOptions) => ClientSession;

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from "../base/ports.js";
+import { visitInTurns } from "../base/visit-in-turns.js";
 import type { ClientSession } from "./client-session.js";
 import { ConnectionRefusal } from "./connection-refusal.js";
 import type { ProtocolConnection } from "./listener.js";
@@ -6,24 +7,40 @@ import type { ListenerLimits } from "./listener-limits.js";
 
 const INSPECT_MS = 1_000;
 
-/** The connections of all protocols on sockets. One timer checks them all, and runs only while there are any. */
+interface Stranger {
+  readonly session: ClientSession;
+  ageMs: number;
+}
+
+/** The connections that share limits: those of fleets, or those of all other protocols on sockets. One timer checks them all, and runs only while there are any. */
 export class OpenConnections {
   readonly #clock: Clock;
   readonly #limits: ListenerLimits;
   readonly #all = new Set<ProtocolConnection>();
   /** The connections that had no login when they were last seen, oldest first. */
-  readonly #strangers = new Map<ProtocolConnection, { readonly session: ClientSession; ageMs: number }>();
+  readonly #strangers = new Map<ProtocolConnection, Stranger>();
+  /** The strangers of a fleet that were not closed for newer ones, because they wait for the broker. The oldest are next to be checked. */
+  readonly #spared = new Map<ProtocolConnection, Stranger>();
+  readonly #isFleet: boolean;
+  #room: { readonly connections: number; readonly remedy: string };
   #inspection: Timer | undefined;
+  #isInspecting = false;
 
-  constructor(clock: Clock, limits: ListenerLimits) {
+  constructor(clock: Clock, limits: ListenerLimits, kind: "fleet" | "others") {
     this.#clock = clock;
     this.#limits = limits;
+    this.#isFleet = kind === "fleet";
+    this.#room = { connections: limits.connections, remedy: "" };
+  }
+
+  limitTo(connections: number, remedy: string): void {
+    this.#room = { connections, remedy: `; ${remedy}` };
   }
 
   /** Undefined if there is room for a further connection. */
   refusal(): ConnectionRefusal | undefined {
-    const { connections } = this.#limits;
-    return this.#all.size < connections ? undefined : new ConnectionRefusal("too_many", `${connections} connections are open, which is the limit`);
+    const { connections, remedy } = this.#room;
+    return this.#all.size < connections ? undefined : new ConnectionRefusal("too_many", `${connections} connections are open, which is the limit${remedy}`);
   }
 
   add(connection: ProtocolConnection, session: ClientSession): void {
@@ -34,7 +51,9 @@ export class OpenConnections {
     for (const [oldest, stranger] of this.#strangers) {
       if (this.#strangers.size < strangers) break;
       this.#strangers.delete(oldest);
-      if (stranger.session.login.isStranger) oldest.close(new ConnectionRefusal("too_many", `${strangers} newer connections have not logged in either`));
+      const { login } = stranger.session;
+      if (this.#isFleet && login.isBeingChecked) this.#spared.set(oldest, stranger);
+      else if (login.isStranger) oldest.close(new ConnectionRefusal("too_many", `${strangers} newer connections have not logged in either`));
     }
     this.#strangers.set(connection, { session, ageMs: 0 });
   }
@@ -42,6 +61,7 @@ export class OpenConnections {
   delete(connection: ProtocolConnection): void {
     this.#all.delete(connection);
     this.#strangers.delete(connection);
+    this.#spared.delete(connection);
     if (this.#all.size > 0) return;
     this.#inspection?.cancel();
     this.#inspection = undefined;
@@ -49,13 +69,26 @@ export class OpenConnections {
 
   /** Counts periods instead of reading the clock, so that a pause of this process is not blamed on the clients. */
   #inspect(): void {
-    const limits = this.#limits;
+    if (this.#isInspecting) return;
+    this.#isInspecting = true;
     let unsentBytes = 0;
-    for (const connection of this.#all) unsentBytes += connection.unsentBytes;
-    for (const connection of this.#all) connection.inspect(INSPECT_MS, limits, unsentBytes > limits.unsentBytes);
-    for (const [connection, stranger] of this.#strangers) {
+    const count = (connection: ProtocolConnection): void => {
+      unsentBytes += connection.unsentBytes;
+    };
+    const inspect = (connection: ProtocolConnection): void => connection.inspect(INSPECT_MS, this.#limits, unsentBytes > this.#limits.unsentBytes);
+    const finish = (): void => {
+      this.#isInspecting = false;
+      this.#age(this.#strangers);
+      this.#age(this.#spared);
+    };
+    visitInTurns(this.#clock, this.#all.values(), count, () => visitInTurns(this.#clock, this.#all.values(), inspect, finish));
+  }
+
+  #age(strangers: Map<ProtocolConnection, Stranger>): void {
+    const limits = this.#limits;
+    for (const [connection, stranger] of strangers) {
       stranger.ageMs += INSPECT_MS;
-      if (!stranger.session.login.isStranger) this.#strangers.delete(connection);
+      if (!stranger.session.login.isStranger) strangers.delete(connection);
       else if (stranger.ageMs > limits.loginMs) connection.close(new ConnectionRefusal("login", `the client did not log in within ${limits.loginMs} ms`));
     }
   }

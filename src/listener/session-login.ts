@@ -8,17 +8,22 @@ import {
   type LoginMessages,
   type LoginPolicy,
 } from "../security/logins/login-policy.js";
+import type { Logins } from "../security/logins/logins.js";
 import type { ConnectionSecurity } from "../tls/connection-security.js";
+import { LazyAbort } from "./lazy-abort.js";
+import type { FleetSettings } from "./listener-limits.js";
 import { MECHANISMS } from "./sasl/mechanisms.js";
 
 export interface SessionLoginOptions {
   readonly address: string;
   readonly security: ConnectionSecurity;
   readonly messages: LoginMessages;
-  /** Cancels the check of a secret. */
-  readonly signal: AbortSignal;
+  readonly fleet?: FleetSettings | undefined;
+}
+
+interface LoginOwner {
   /** Called when the login was revoked or has expired. */
-  ended(why: QuireError): void;
+  loginEnded(why: QuireError): void;
   /** Called without a login when a client names itself, and again when it has logged in. */
   identified(login: Login | undefined, clientId: string): void;
 }
@@ -30,13 +35,17 @@ export type SaslLogin = (message: Buffer, clientId: string) => Promise<{ readonl
 export class SessionLogin {
   readonly #policy: LoginPolicy;
   readonly #options: SessionLoginOptions;
-  readonly #seen = new Set<string>();
+  readonly #owner: LoginOwner;
+  readonly #cancelled = new LazyAbort();
+  #checks = 0;
+  #seen: Set<string> | undefined;
   #login: Login | undefined;
   #isAnonymous: boolean;
   #isClosed = false;
   #unwatch: (() => void) | undefined;
 
-  constructor(policy: LoginPolicy, options: SessionLoginOptions) {
+  constructor(policy: LoginPolicy, options: SessionLoginOptions, owner: LoginOwner) {
+    this.#owner = owner;
     this.#policy = policy;
     this.#options = options;
     this.#isAnonymous = policy.logins === undefined;
@@ -45,6 +54,16 @@ export class SessionLogin {
   /** Undefined before the login, and for an anonymous client. */
   get current(): Login | undefined {
     return this.#login;
+  }
+
+  /** The user whose rules and quotas apply. Undefined if the client is not restricted. */
+  get user(): string | undefined {
+    return this.#login?.user ?? (this.#options.fleet?.anonymousUser || undefined);
+  }
+
+  /** Whether the client has sent its credentials, and waits for the broker. */
+  get isBeingChecked(): boolean {
+    return this.#checks > 0;
   }
 
   /** Whether the client may make calls: it has logged in, or is admitted without a login. */
@@ -81,25 +100,27 @@ export class SessionLogin {
   }
 
   /**
-   * Without credentials, uses the certificate or admits an anonymous client, as `auth.mode` allows. Ignores credentials if the mode is off.
+   * Without credentials, uses the certificate or admits an anonymous client, as `auth.mode` or the fleet allows. Ignores credentials if the mode is off.
    *
    * @throws QuireError with the status UNAUTHENTICATED if another attempt would fail too; ENCRYPTION_REQUIRED; others for a temporary problem
    */
   async logIn(secret: Credentials | undefined, clientId: string): Promise<void> {
     const { logins } = this.#policy;
-    const { security, messages, signal, identified } = this.#options;
-    identified(undefined, clientId);
+    const { security, messages, fleet } = this.#options;
+    this.#owner.identified(undefined, clientId);
     if (logins === undefined) return;
     const connection = this.#connection(clientId);
-    const credentials = credentialsToCheck(this.#policy, { security, messages, connection: () => connection, readSecret: secret && (() => secret) });
-    // A client with a certificate may send its records and close at once, so only the check of a secret is cancelled.
-    const login = credentials && (await logins.logIn(credentials, connection, secret === undefined ? new AbortController().signal : signal));
+    const policy = fleet?.anonymousUser ? { ...this.#policy, isRequired: false } : this.#policy;
+    const credentials = credentialsToCheck(policy, { security, messages, connection: () => connection, readSecret: secret && (() => secret) });
+    const login = credentials && (await this.#check(logins, credentials, connection));
     if (this.isAdmitted && this.#login?.user !== login?.user) throw credentialsRefused("the user of a connection cannot change; connect again");
     this.#login = login;
     this.#isAnonymous = login === undefined;
-    identified(login, clientId);
+    this.#owner.identified(login, clientId);
     this.#unwatch?.();
-    if (login !== undefined && !this.#isClosed) this.#unwatch = logins.watch(login, this.#options.ended);
+    if (login !== undefined && !this.#isClosed) this.#unwatch = this.#watch(logins, login);
+    // A device rarely logs in twice on one connection.
+    if (fleet !== undefined) this.#seen = undefined;
   }
 
   /** For a protocol whose clients can send only a password: an API token or a JWT may take its place. @throws QuireError like `logIn` */
@@ -136,9 +157,30 @@ export class SessionLogin {
     if (refusal !== undefined) throw refusal;
   }
 
+  /** Cancels present and later checks of secrets. */
+  cancel(why: QuireError): void {
+    this.#cancelled.abort(why);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#unwatch?.();
+  }
+
+  async #check(logins: Logins, credentials: Credentials, connection: LoginConnection): Promise<Login> {
+    this.#checks += 1;
+    try {
+      // A client with a certificate may send its records and close at once, so only the check of a secret is cancelled.
+      return await logins.logIn(credentials, connection, (credentials.kind === "certificate" ? new AbortController() : this.#cancelled).signal);
+    } finally {
+      this.#checks -= 1;
+      if (this.#checks === 0) this.#cancelled.forgetSignal();
+    }
+  }
+
+  /** A closure within `logIn` would keep the secret in memory. */
+  #watch(logins: Logins, login: Login): () => void {
+    return logins.watch(login, (why) => this.#owner.loginEnded(why));
   }
 
   #refused(error: QuireError, clientId: string): QuireError {
@@ -148,6 +190,7 @@ export class SessionLogin {
 
   #connection(given: string): LoginConnection {
     const clientId = boundedClientId(given);
-    return { address: this.#options.address, ...(clientId !== "" && { clientId }), seen: this.#seen };
+    this.#seen ??= new Set();
+    return { address: this.#options.address, isOfFleet: this.#options.fleet !== undefined, ...(clientId !== "" && { clientId }), seen: this.#seen };
   }
 }

@@ -1,5 +1,5 @@
 import type { Throttle } from "../base/access/access.js";
-import { awaitTurn, callQuota } from "../security/quotas/call-quota.js";
+import { awaitTurn, callQuota, type TurnOptions } from "../security/quotas/call-quota.js";
 import type { CountedConnection } from "../security/quotas/connection-counts.js";
 import type { Meter, Usage } from "../security/quotas/meter.js";
 import type { Client } from "../security/quotas/precedence.js";
@@ -7,6 +7,20 @@ import type { Quotas } from "../security/quotas/quotas.js";
 import type { CallQuota } from "../security/session-call.js";
 
 const ignore = (): void => {};
+
+/** Reads the signal of a call only when a quota applies, because that may create the signal. */
+class Waits implements TurnOptions {
+  readonly throttled = ignore;
+  readonly #call: Pick<TurnOptions, "signal">;
+
+  constructor(call: Pick<TurnOptions, "signal">) {
+    this.#call = call;
+  }
+
+  get signal(): AbortSignal {
+    return this.#call.signal;
+  }
+}
 
 /** The quotas of one client on one connection. Debts belong to the client, so they also delay its requests on a new connection. */
 export class SessionQuota {
@@ -58,8 +72,8 @@ export class SessionQuota {
     return pauseMs;
   }
 
-  ofCall(signal: AbortSignal): CallQuota {
-    return callQuota(this.#quotas.room, this.#meter, { signal, throttled: ignore });
+  ofCall(call: { readonly signal: AbortSignal }): CallQuota {
+    return callQuota(this.#quotas.room, this.#meter, new Waits(call));
   }
 
   close(): void {

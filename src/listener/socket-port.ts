@@ -19,6 +19,8 @@ export interface ListenOptions {
   readonly address: string;
   /** Undefined without a certificate. Only the adapter for a real network uses it. */
   readonly tls: PortTls | undefined;
+  /** Whether thousands of clients may connect at once. */
+  readonly isForFleet?: boolean;
   /** Called after the TLS handshake. The socket may be paused. */
   accept(socket: ByteSocket, peer: Peer): void;
   /** Called when a connection could not be accepted, for example for lack of file descriptors. */
@@ -26,6 +28,8 @@ export interface ListenOptions {
 }
 
 export interface ListeningPort {
+  /** The number of files and sockets that the process may open. Only for a fleet, and only if the system tells it. */
+  readonly descriptorsMax?: number | undefined;
   /** Refuses new connections. The accepted ones stay open. */
   close(): void;
 }

@@ -8,7 +8,7 @@ import type { ClientSession } from "./client-session.js";
 import { closeReports, type ReportClose, withArticle } from "./close-reports.js";
 import { ConnectionRefusal } from "./connection-refusal.js";
 import type { ListenerPort, OpenSession, ProtocolConnection, SocketListener, SocketProtocol, Sockets } from "./listener.js";
-import { type ListenerLimits, listenerLimits } from "./listener-limits.js";
+import { fleetLimits, type ListenerLimits, listenerLimits } from "./listener-limits.js";
 import { OpenConnections } from "./open-connections.js";
 import { RequestBudget } from "./request-budget.js";
 import type { ByteSocket, ListeningPort, ListenSockets, Peer } from "./socket-port.js";
@@ -30,13 +30,15 @@ export class SocketServer implements Sockets {
   readonly budget: RequestBudget;
   readonly #options: SocketServerOptions;
   readonly #open: OpenConnections;
+  readonly #fleet: OpenConnections;
   readonly #listeners = new Map<string, SocketListener>();
 
   constructor(options: SocketServerOptions) {
     const limits = { ...listenerLimits, ...options.limits };
     this.#options = options;
     this.budget = new RequestBudget(limits.unfinishedBytes);
-    this.#open = new OpenConnections(options.clock, limits);
+    this.#open = new OpenConnections(options.clock, limits, "others");
+    this.#fleet = new OpenConnections(options.clock, { ...limits, strangers: fleetLimits.strangers, ...options.limits }, "fleet");
   }
 
   /** By the name of their protocol. */
@@ -45,7 +47,8 @@ export class SocketServer implements Sockets {
   }
 
   serve(port: ListenerPort, protocol: SocketProtocol): SocketListener {
-    const listener = new PortListener(port, protocol, { ...this.#options, logger: this.#options.logger.child({ part: port.name }) }, this.#open);
+    const open = port.fleet === undefined ? this.#open : this.#fleet;
+    const listener = new PortListener(port, protocol, { ...this.#options, logger: this.#options.logger.child({ part: port.name }) }, open);
     this.#listeners.set(port.name, listener);
     return listener;
   }
@@ -75,15 +78,25 @@ class PortListener implements SocketListener {
 
   async start(): Promise<void> {
     const { listenSockets, tls, logger } = this.#options;
-    const { name, title, listen, setting = `${name}.listen` } = this.#port;
+    const { name, title, listen, fleet, setting = `${name}.listen` } = this.#port;
     this.#listening = await listenSockets({
       address: listen,
       tls,
+      isForFleet: fleet !== undefined,
       accept: (socket, peer) => this.#accept(socket, peer),
       failed: (error) => logger.warn({ error }, `could not accept the connection of ${withArticle(title)} client`),
     }).catch((cause: Error) => {
       throw new QuireError("INVALID_SETTING", `cannot listen at ${listen}: ${cause.message} (${setting})`, { details: { setting }, cause });
     });
+    if (fleet !== undefined) this.#limitFleet(fleet.connectionsMax, this.#listening);
+  }
+
+  #limitFleet(connectionsMax: number, { descriptorsMax = Number.POSITIVE_INFINITY }: ListeningPort): void {
+    const room = Math.floor(descriptorsMax * fleetLimits.descriptorShare);
+    if (room >= connectionsMax) return this.#open.limitTo(connectionsMax, `raise ${this.#port.name}.connectionsMax, or add brokers`);
+    const remedy = `raise the limit of open files from ${descriptorsMax} to ${Math.ceil(connectionsMax / fleetLimits.descriptorShare)}`;
+    this.#open.limitTo(room, remedy);
+    this.#options.logger.info({ connections: room, connectionsMax }, `open files limit the number of connections; for more, ${remedy}`);
   }
 
   async stop(graceMs: number): Promise<void> {
@@ -110,16 +123,17 @@ class PortListener implements SocketListener {
 
   #accept(socket: ByteSocket, { host, address, security }: Peer): void {
     // An error closes the socket.
-    socket.on("error", () => {});
+    socket.on("error", ignore);
     const refusal = this.#refusal();
     if (refusal !== undefined) {
       socket.destroy();
       return this.#report(host, refusal);
     }
     const { messages } = this.#protocol;
+    const { name, fleet } = this.#port;
     const listing = { traffic: socket, close: (why: QuireError) => this.#dismiss(connection, session, why) };
     const disconnect = (why: QuireError): void => connection.close(why);
-    const session: ClientSession = this.#options.openSession({ protocol: this.#port.name, messages, address, security, disconnect, listing });
+    const session: ClientSession = this.#options.openSession({ protocol: name, fleet, messages, address, security, disconnect, listing });
     const connection: ProtocolConnection = this.#protocol.accept({
       socket,
       session,
@@ -156,6 +170,7 @@ class PortListener implements SocketListener {
   }
 }
 
+const ignore = (): void => {};
 const connectionClosed = new QuireError("CANCELLED", "the connection is closed");
 
 export const stopping = (): QuireError => new QuireError("SHUTTING_DOWN", "the broker stops; ask another broker");

@@ -91,7 +91,15 @@ async function createAmqpListener(parts: ListenerParts, { config }: BrokerContex
 async function createMqttListener({ port, sockets, routing }: ListenerParts, { config }: BrokerContext): Promise<Listener> {
   const { mqttListener } = await import("../protocols/mqtt/mqtt-listener.js");
   const hosts = [port.advertise, config.advertise, ...config.http.hosts].map(hostNameOf);
-  return mqttListener({ port, sockets, hosts, settings: config.mqtt, sessions: routing.mqtt.sessions, clock: routing.clock, random: routing.random });
+  return mqttListener({
+    port: { ...port, fleet: config.mqtt },
+    sockets,
+    hosts,
+    settings: config.mqtt,
+    sessions: routing.mqtt.sessions,
+    clock: routing.clock,
+    random: routing.random,
+  });
 }
 
 async function createAmqpManagement(sockets: SocketServer, context: BrokerContext, { routing, statistics, guards }: BrokerParts): Promise<Listener> {

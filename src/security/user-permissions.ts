@@ -12,10 +12,10 @@ import { findRules } from "./rule-index.js";
 export interface UserPermissionsOptions {
   readonly access: IdentityView;
   readonly caller: Caller & { readonly principal: string };
-  /** Ends the calls of `watch`. */
-  readonly signal: AbortSignal;
+  /** Its signal ends the calls of `watch`. */
+  readonly call: { readonly signal: AbortSignal };
   /** Called with each error that `refusal` returns. */
-  readonly denied: (error: QuireError) => void;
+  denied(error: QuireError): void;
 }
 
 /** The permissions of a user during one call. They follow the rules in the cluster metadata. */
@@ -43,15 +43,16 @@ export class UserPermissions implements Permissions {
   refusal(needed: readonly Permission[]): QuireError | undefined {
     const missing = needed.find((permission) => !this.allows(permission));
     if (missing === undefined) return undefined;
-    const { caller, denied } = this.#options;
+    const { caller } = this.#options;
     const error = permissionDenied(caller, missing);
-    denied(error);
+    this.#options.denied(error);
     const isHidden = missing.via !== undefined && !this.allows({ ...missing, operation: "describe" });
     return isHidden ? permissionDenied(caller, { ...missing, name: "" }) : error;
   }
 
   watch(changed: () => void): () => void {
-    const { access, signal } = this.#options;
+    const { access, call } = this.#options;
+    const { signal } = call;
     if (signal.aborted) return () => {};
     let known = this.ruleLists;
     const unwatch = access.watch(() => {

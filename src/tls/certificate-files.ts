@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { QuireError, toQuireError } from "../base/errors.js";
 import { CERTIFICATE_WARNING_MS, MIB } from "../base/limits.js";
 import type { Clock, Logger, Timer } from "../base/ports.js";
-import { type CertificateExpiry, checkMaterial, checkSameCluster, type TlsFiles, unusableFile } from "./check-material.js";
+import { type CertificateExpiry, checkMaterial, checkSameCluster, type FileName, pathOf, type TlsFiles, unusableFile } from "./check-material.js";
 import type { MaterialSource, TlsMaterial } from "./tls-material.js";
 
 export interface CertificateFilesOptions {
@@ -127,16 +127,19 @@ export class CertificateFiles implements MaterialSource {
 }
 
 async function readMaterial(files: TlsFiles): Promise<TlsMaterial> {
+  const deviceCas = [];
+  for (const [at, { fleet }] of files.deviceCaFiles?.entries() ?? []) deviceCas.push({ fleet, ca: await readPem(files, at) });
   return {
     cert: await readPem(files, "certFile"),
     key: await readPem(files, "keyFile"),
     ca: await readPem(files, "caFile"),
     clientCa: files.clientCaFile === "" ? "" : await readPem(files, "clientCaFile"),
+    ...(deviceCas.length > 0 && { deviceCas }),
   };
 }
 
-async function readPem(files: TlsFiles, name: keyof TlsFiles): Promise<string> {
-  const path = files[name];
+async function readPem(files: TlsFiles, name: FileName): Promise<string> {
+  const path = pathOf(files, name);
   if (path === "") throw new QuireError("INVALID_SETTING", `tls.${name} is not set; TLS needs tls.certFile, tls.keyFile and tls.caFile`);
   const unreadable = ({ code, message }: NodeJS.ErrnoException): never => {
     if (code === "ENOENT") throw unusableFile(files, name, "does not exist; correct the path");

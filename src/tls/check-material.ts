@@ -3,7 +3,8 @@ import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { QuireError } from "../base/errors.js";
 import { BROKER_URI_PREFIX, nodeIdIn } from "./certificate-names.js";
-import { contextOptions, type TlsMaterial } from "./tls-material.js";
+import { isSignedBy } from "./client-authorities.js";
+import { certificateBlocks, contextOptions, type TlsMaterial } from "./tls-material.js";
 
 /** The paths in the settings `tls.*`. `clientCaFile` may be empty. */
 export interface TlsFiles {
@@ -11,11 +12,15 @@ export interface TlsFiles {
   readonly keyFile: string;
   readonly caFile: string;
   readonly clientCaFile: string;
+  readonly deviceCaFiles?: readonly { readonly fleet: string; readonly file: string }[];
 }
+
+/** A setting with one file, or a position in `deviceCaFiles`. */
+export type FileName = Exclude<keyof TlsFiles, "deviceCaFiles"> | number;
 
 /** The certificate of a file that expires first. */
 export interface CertificateExpiry {
-  /** The file is `tls.certFile`, `tls.caFile` or `tls.clientCaFile`. */
+  /** The file is `tls.certFile`, `tls.caFile`, or the one of `tls.clientCaFile` and `tls.deviceCaFiles` that expires first. */
   readonly kind: "broker" | "authority" | "client_authority";
   readonly file: string;
   readonly subject: string;
@@ -33,8 +38,12 @@ type Certificates = readonly [X509Certificate, ...X509Certificate[]];
 const SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
 const CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
 
-export const unusableFile = (files: TlsFiles, name: keyof TlsFiles, problem: string): QuireError =>
-  new QuireError("INVALID_SETTING", `${files[name]} ${problem} (tls.${name})`, { details: { setting: `tls.${name}` } });
+export const pathOf = (files: TlsFiles, name: FileName): string => (typeof name === "number" ? (files.deviceCaFiles?.[name]?.file ?? "") : files[name]);
+
+export function unusableFile(files: TlsFiles, name: FileName, problem: string): QuireError {
+  const setting = typeof name === "number" ? "tls.deviceCaFiles" : `tls.${name}`;
+  return new QuireError("INVALID_SETTING", `${pathOf(files, name)} ${problem} (${setting})`, { details: { setting } });
+}
 
 /**
  * Checks everything that other brokers will check in a handshake, so that a mistake shows on the machine where it was made.
@@ -52,13 +61,31 @@ export function checkMaterial(material: TlsMaterial, { files, nodeId, nowMs }: E
   if (problem !== undefined) throw unusableFile(files, "certFile", problem);
   checkAuthority(chain, authorities, { files, nowMs });
   const expiries = [firstExpiry("broker", files.certFile, chain), firstExpiry("authority", files.caFile, authorities)];
-  if (files.clientCaFile !== "") expiries.push(firstExpiry("client_authority", files.clientCaFile, certificatesIn(material.clientCa, files, "clientCaFile")));
+  const ofUsers = files.clientCaFile === "" ? undefined : certificatesIn(material.clientCa, files, "clientCaFile");
+  const ofClients = (material.deviceCas ?? []).map(({ ca }, at) => checkFleet(ca, [...chain, ...authorities, ...(ofUsers ?? [])], files, at));
+  if (ofUsers !== undefined) ofClients.push(firstExpiry("client_authority", files.clientCaFile, ofUsers));
+  expiries.push(...ofClients.sort((a, b) => a.expiresMs - b.expiresMs).slice(0, 1));
   try {
     createSecureContext(contextOptions(material, material.ca));
   } catch (thrown) {
     throw unusableFile(files, "certFile", `cannot be used for TLS: ${(thrown as Error).message}; issue another certificate`);
   }
   return expiries;
+}
+
+/** A fleet needs a root of its own. An authority below the root of brokers or users could issue their certificates. */
+function checkFleet(pem: string, privileged: readonly X509Certificate[], files: TlsFiles, at: number): CertificateExpiry {
+  const authorities = certificatesIn(pem, files, at);
+  for (const authority of authorities) {
+    if (privileged.some((other) => other.publicKey.equals(authority.publicKey) || isSignedBy(authority, other) || isSignedBy(other, authority))) {
+      const remedy = "give the fleet a root of its own, for example with quire certs init --folder FLEET";
+      throw unusableFile(files, at, `has an authority (${subjectOf(authority)}) that can also vouch for brokers or users; ${remedy}`);
+    }
+    if (!authorities.some((issuer) => isSignedBy(authority, issuer))) {
+      throw unusableFile(files, at, `lacks the authority (${oneLine(authority.issuer)}) behind ${subjectOf(authority)}; add the whole chain up to its root`);
+    }
+  }
+  return firstExpiry("client_authority", pathOf(files, at), authorities);
 }
 
 /**
@@ -78,9 +105,8 @@ export function checkSameCluster({ loaded, changed }: { readonly loaded: TlsMate
 }
 
 /** OpenSSL ignores a damaged end of a file, so a half-written list of authorities would silently lose some. */
-function certificatesIn(pem: string, files: TlsFiles, name: keyof TlsFiles): Certificates {
-  const blocks = pem.split(/(?=-----BEGIN )/).filter((block) => block.startsWith("-----BEGIN CERTIFICATE"));
-  const [first, ...others] = blocks.map((block) => {
+function certificatesIn(pem: string, files: TlsFiles, name: FileName): Certificates {
+  const [first, ...others] = certificateBlocks(pem).map((block) => {
     try {
       return new X509Certificate(block);
     } catch {
@@ -124,7 +150,7 @@ function checkAuthority([own, ...intermediates]: Certificates, authorities: Cert
   const candidates = new Set([...authorities, ...intermediates]);
   for (let last = own; !(authorities.includes(last) && last.checkIssued(last)); ) {
     const issued = last;
-    const issuers = [...candidates].filter((candidate) => issued.checkIssued(candidate) && issued.verify(candidate.publicKey));
+    const issuers = [...candidates].filter((candidate) => isSignedBy(issued, candidate));
     // After the renewal of an authority, the file may contain its old certificate beside the new one.
     const issuer = issuers.find((candidate) => timeProblem(candidate, nowMs) === undefined) ?? issuers[0];
     if (issuer === undefined) {

@@ -9,6 +9,8 @@ const SHARE = 0.2;
 const BURST_MS = 50;
 /** A longer start was interrupted, for example by a garbage collection. The waiting connections must not pay for that. */
 const COST_MS_MAX = 5;
+/** A longer queue starts its newest handshake. Under lasting overload, the oldest clients are about to give up, and all work for them would be lost. */
+const IN_ORDER_MAX = 1_000;
 
 /**
  * Starts TLS handshakes in order, one in each turn of the event loop, and pauses when they have used their share of time. A handshake computes for about a
@@ -16,7 +18,7 @@ const COST_MS_MAX = 5;
  */
 export class HandshakePacer {
   readonly #clock: Clock;
-  readonly #waiting = new Set<() => void>();
+  readonly #waiting: (() => void)[] = [];
   /** The time until which the starts so far have used up their share. */
   #usedUntilMs = Number.NEGATIVE_INFINITY;
   #isScheduled = false;
@@ -26,20 +28,21 @@ export class HandshakePacer {
   }
 
   get waiting(): number {
-    return this.#waiting.size;
+    return this.#waiting.length;
   }
 
   add(start: () => void): void {
-    this.#waiting.add(start);
+    this.#waiting.push(start);
     this.#schedule();
   }
 
   remove(start: () => void): void {
-    this.#waiting.delete(start);
+    const at = this.#waiting.indexOf(start);
+    if (at >= 0) this.#waiting.splice(at, 1);
   }
 
   #schedule(): void {
-    if (this.#isScheduled || this.#waiting.size === 0) return;
+    if (this.#isScheduled || this.#waiting.length === 0) return;
     this.#isScheduled = true;
     const pauseMs = this.#usedUntilMs - BURST_MS / SHARE - this.#clock.monotonicMs();
     if (pauseMs > 0) this.#clock.after(pauseMs, () => this.#startNext());
@@ -48,11 +51,8 @@ export class HandshakePacer {
 
   #startNext(): void {
     const startedMs = this.#clock.monotonicMs();
-    const [start] = this.#waiting;
-    if (start !== undefined) {
-      this.#waiting.delete(start);
-      start();
-    }
+    const start = this.#waiting.length > IN_ORDER_MAX ? this.#waiting.pop() : this.#waiting.shift();
+    start?.();
     // Node answers the first message of a handshake in the next tick, which `start` has queued before this one.
     process.nextTick(() => {
       const costMs = Math.min(this.#clock.monotonicMs() - startedMs, COST_MS_MAX);

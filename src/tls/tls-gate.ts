@@ -2,7 +2,8 @@ import type { Server, Socket } from "node:net";
 import { createServer, type TLSSocket, type Server as TlsServer } from "node:tls";
 import { KIB, limits } from "../base/limits.js";
 import type { Clock, Timer } from "../base/ports.js";
-import { type Audience, securityOf } from "./connection-security.js";
+import { ClientAuthorities } from "./client-authorities.js";
+import { type Audience, noteAuthorities, securityOf } from "./connection-security.js";
 import { explainHandshake } from "./explain-failure.js";
 import type { ReportFailure } from "./failure-log.js";
 import { HandshakePacer } from "./handshake-pacer.js";
@@ -15,6 +16,8 @@ export interface GateLimits {
   readonly connectionsPerStage: number;
   /** The time for telling a client without TLS that it needs TLS. */
   readonly refusalMs: number;
+  /** More room and time in the two stages before the handshake, where a connection costs little. `handshakeMs` then counts from the start of the handshake. */
+  readonly queue?: { readonly connections: number; readonly waitMs: number };
 }
 
 /** How one port uses TLS. */
@@ -89,17 +92,22 @@ export class TlsGate {
   }
 
   #arrive(socket: Socket, admit: Arrival["admit"]): void {
-    const { handshakeMs } = this.#limits;
-    const timer = this.#options.clock.after(handshakeMs, () => {
-      this.#drop(arrival, this.#silent.has(arrival) ? undefined : `the handshake did not end within ${handshakeMs} ms`);
-    });
+    const { handshakeMs, queue } = this.#limits;
+    const timer = this.#deadline(socket, queue?.waitMs ?? handshakeMs);
     const arrival: Arrival = { socket, host: socket.remoteAddress ?? "unknown", admit, timer, leaveStage: () => {} };
     this.#arrivals.set(socket, arrival);
-    this.#enter(this.#silent, arrival);
+    this.#enter(this.#silent, arrival, queue?.connections);
     socket.setNoDelay();
     // An error closes the socket. The next tick leaves time for a failed handshake to report its error.
     socket.on("error", () => {}).once("close", () => process.nextTick(() => this.#release(arrival)));
     this.#readEarlyBytes(arrival);
+  }
+
+  #deadline(socket: Socket, afterMs: number): Timer {
+    return this.#options.clock.after(afterMs, () => {
+      const arrival = this.#arrivals.get(socket);
+      if (arrival !== undefined) this.#drop(arrival, this.#silent.has(arrival) ? undefined : `the handshake did not end within ${afterMs} ms`);
+    });
   }
 
   /** Reads until the connection is handed on, so that a client that gives up in the queue is noticed and costs no handshake. */
@@ -112,6 +120,10 @@ export class TlsGate {
       // The event of a closed socket comes later.
       if (socket.destroyed) return;
       putBack();
+      if (this.#limits.queue !== undefined) {
+        arrival.timer.cancel();
+        arrival.timer = this.#deadline(socket, this.#limits.handshakeMs);
+      }
       this.#enter(this.#inHandshake, arrival);
       this.#currentHandshaker().emit("connection", socket);
     };
@@ -128,8 +140,8 @@ export class TlsGate {
   }
 
   #queue(arrival: Arrival, start: () => void): void {
-    const { connectionsPerStage } = this.#limits;
-    if (this.#pacer.waiting >= connectionsPerStage) return this.#drop(arrival, `${connectionsPerStage} connections wait for a handshake, which is the limit`);
+    const limit = this.#limits.queue?.connections ?? this.#limits.connectionsPerStage;
+    if (this.#pacer.waiting >= limit) return this.#drop(arrival, `${limit} connections wait for a handshake, which is the limit`);
     arrival.leaveStage();
     arrival.leaveStage = () => this.#pacer.remove(start);
     this.#pacer.add(start);
@@ -153,7 +165,9 @@ export class TlsGate {
     const { audience, source, protocols = [audience === "browsers" ? "http/1.1" : "h2"] } = this.#options;
     const { material } = source;
     if (this.#handshaker?.material === material) return this.#handshaker.server;
-    const trusted = { brokers: material.ca, clients: material.clientCa, browsers: "" }[audience];
+    const ofFleets = material.deviceCas?.map(({ ca }) => ca) ?? [];
+    const authorities = audience === "clients" && ofFleets.length > 0 ? new ClientAuthorities(material) : undefined;
+    const trusted = { brokers: material.ca, clients: [material.clientCa, ...ofFleets].join("\n"), browsers: "" }[audience];
     const server = createServer({
       ...contextOptions(material, trusted),
       ...(protocols.length > 0 && { ALPNProtocols: [...protocols] }),
@@ -161,7 +175,10 @@ export class TlsGate {
       // `securityOf` judges the certificate. Node would close the connection without saying why.
       rejectUnauthorized: false,
     });
-    server.on("secureConnection", (socket) => this.#secured(socket));
+    server.on("secureConnection", (socket) => {
+      if (authorities !== undefined) noteAuthorities(socket, authorities);
+      this.#secured(socket);
+    });
     server.on("tlsClientError", (error, socket) => {
       const arrival = this.#arrivalOf(socket);
       if (arrival !== undefined) this.#drop(arrival, explainHandshake(error));
@@ -187,9 +204,9 @@ export class TlsGate {
     return this.#arrivals.get(Reflect.get(socket, "_parent"));
   }
 
-  #enter(stage: Set<Arrival>, arrival: Arrival): void {
+  #enter(stage: Set<Arrival>, arrival: Arrival, limit = this.#limits.connectionsPerStage): void {
     const [oldest] = stage;
-    if (oldest !== undefined && stage.size >= this.#limits.connectionsPerStage) this.#drop(oldest);
+    if (oldest !== undefined && stage.size >= limit) this.#drop(oldest);
     arrival.leaveStage();
     arrival.leaveStage = () => stage.delete(arrival);
     stage.add(arrival);

@@ -9,6 +9,8 @@ export interface TlsMaterial {
   readonly ca: string;
   /** Empty if no user can log in with a certificate. */
   readonly clientCa: string;
+  /** The authorities of fleets, in the order of `tls.deviceCaFiles`. Absent if there are none. */
+  readonly deviceCas?: readonly { readonly fleet: string; readonly ca: string }[];
 }
 
 /** Provides the material for new connections. A renewal replaces the object in `material`. */
@@ -41,3 +43,5 @@ export const contextOptions = ({ cert, key }: TlsMaterial, trusted: string): Sec
   // A resumed session would skip the check of a certificate that has expired since. A renegotiation would be a handshake that nothing paces.
   secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
 });
+
+export const certificateBlocks = (pem: string): string[] => pem.split(/(?=-----BEGIN )/).filter((block) => block.startsWith("-----BEGIN CERTIFICATE"));

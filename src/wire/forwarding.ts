@@ -11,7 +11,7 @@ const ADDRESS_KEY = "quire-caller";
 const PRINCIPAL_KEY = "quire-caller-principal-bin";
 /** The header with the kind of the original caller's credentials. */
 const CREDENTIAL_KEY = "quire-caller-credential";
-/** The header with the roles from the original caller's JWT, as a JSON array. */
+/** The header with the roles from the original caller's JWT or fleet, as a JSON array. */
 const ROLES_KEY = "quire-caller-roles-bin";
 /** Present if the original caller may have further roles. */
 const UNKNOWN_ROLES_KEY = "quire-caller-unknown-roles";

@@ -39,7 +39,7 @@ function given(rules: readonly AccessRule[], caller: { roles?: string[]; hasUnkn
   const denials: unknown[] = [];
   const options = {
     caller: { principal: "ada", address: "", ...caller },
-    signal: call.signal,
+    call,
     denied: ({ details }: { details: object }) => denials.push(details),
   };
   return { permissions: new UserPermissions({ ...options, access: access as unknown as IdentityView }), add, call, watchers, denials };

@@ -33,3 +33,11 @@ test("other work runs between two handshakes, and a removed one does not start",
   await settle();
   assert.deepEqual(events, ["first", "other", "second"]);
 });
+
+test("a very long queue starts its newest handshakes, whose clients have not given up", async () => {
+  const pacer = new HandshakePacer(new FakeClock());
+  const started: number[] = [];
+  for (let index = 0; index < 1_002; index++) pacer.add(() => started.push(index));
+  while (pacer.waiting > 0) await settle();
+  assert.deepEqual(started.slice(0, 4), [1_001, 1_000, 0, 1]);
+});

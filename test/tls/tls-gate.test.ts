@@ -75,7 +75,7 @@ test("the authority for brokers does not vouch for users", async (context) => {
 
 test("the port for brokers admits only certificates of this cluster's brokers, and says why it refuses others", async (context) => {
   const { port, present, source, failures, admitted } = await serve(context, { audience: "brokers" });
-  source.material = { ...source.material, clientCa: read(foreign.caFile) };
+  source.material = { ...source.material, clientCa: read(foreign.caFile), deviceCas: [{ fleet: "sensors", ca: read(foreign.caFile) }] };
   const expired = await ours.issue({ broker: 2, expiresInMs: -5_000 });
   for (const identity of [{}, pemOf(ours.user("ada")), pemOf(foreign.broker(2)), pemOf(expired)]) {
     const socket = await connectTls(context, port, identity);
@@ -165,4 +165,28 @@ test("a handshake that fails is reported and leaves nothing behind", async (cont
   await once(old, "error");
   await until(() => clock.timers === 0);
   assert.deepEqual(failures, ["the other side supports neither TLS 1.2 nor TLS 1.3"]);
+});
+
+test("the authority of a fleet vouches only for devices, whatever chain a client sends", async (context) => {
+  const { present, source } = await serve(context);
+  const sensors = { fleet: "sensors", ca: read(foreign.caFile) };
+  source.material = { ...source.material, deviceCas: [sensors] };
+  const { cert, key } = pemOf(foreign.user("ada"));
+  const { certificate } = await present({ key, cert: cert + read(ours.caFile) });
+  assert.deepEqual([certificate?.user, certificate?.role], ["device:sensors:ada", "device:sensors"]);
+  assert.equal((await present(pemOf(ours.user("ada")))).certificate?.user, "ada");
+  assert.match((await present(pemOf(await foreign.issue({ user: "any*" })))).certificateProblem ?? "", /common name/);
+  source.material = { ...source.material, deviceCas: [sensors, { ...sensors, fleet: "valves" }] };
+  assert.match((await present({ cert, key })).certificateProblem ?? "", /several fleets/);
+});
+
+test("the queue of a fleet has more room and time than a handshake", async (context) => {
+  const { send, clock, failures } = await serve(context, { limits: { connectionsPerStage: 1, handshakeMs: 100, queue: { connections: 2, waitMs: 9_000 } } });
+  const [first] = [await send(), await send()];
+  clock.advance(1_000);
+  const socket = connect({ socket: first, host: "127.0.0.1", ca: read(ours.caFile) });
+  socket.on("error", () => {});
+  assert.equal(await echo(socket), "hello");
+  assert.deepEqual(failures, []);
+  socket.destroy();
 });

@@ -24,3 +24,10 @@ export function ownNameOf(user: string): string {
   if (user.startsWith(DEVICE_PREFIX)) return user.slice(user.indexOf(":", DEVICE_PREFIX.length) + 1);
   return user.startsWith(JWT_PREFIX) ? user.slice(JWT_PREFIX.length) : user;
 }
+
+/** Whether `name` is the role of a fleet, or one of its devices. */
+export function isDeviceName(name: string): boolean {
+  if (!name.startsWith(DEVICE_PREFIX)) return false;
+  const [fleet = "", ...own] = name.slice(DEVICE_PREFIX.length).split(":");
+  return isStoredName(fleet) && (own.length === 0 || isJwtName(JWT_PREFIX + own.join(":")));
+}

@@ -7,6 +7,7 @@ import { AMQP_LEVEL, KAFKA_LEVEL, MQTT_LEVEL } from "../feature-level.js";
 import { limits } from "../limits.js";
 import { filterProblem, isShared, sizeProblem } from "../mqtt/names.js";
 import { type AccessRule, isCoreResource, type Resource } from "./access.js";
+import { isDeviceName } from "./access-names.js";
 
 const TOPIC = /^[A-Za-z0-9._-]*$/;
 /** Kafka's group ids and transactional ids are any text. Control characters separate the fields of a rule's key. */
@@ -41,8 +42,8 @@ export function isRuleName(resource: Resource, name: string): boolean {
 
 /** A broker of an earlier release could not remove a rule with a name that it refuses. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
 export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel: number): void {
-  if (featureLevel < MQTT_LEVEL && rules.some(({ resource }) => resource === "mqtt")) {
-    const message = `a rule for MQTT names needs feature level ${MQTT_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`;
+  if (featureLevel < MQTT_LEVEL && rules.some(({ resource, principal }) => resource === "mqtt" || isDeviceName(principal.slice("user:".length)))) {
+    const message = `a rule for MQTT names or for devices needs feature level ${MQTT_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`;
     throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: MQTT_LEVEL } });
   }
   if (featureLevel < AMQP_LEVEL && !rules.every(({ resource }) => isCoreResource(resource))) throw amqpNotEnabled(featureLevel);

@@ -75,6 +75,6 @@ const wrongStep = (folder: string, problem: string, step: string): QuireError =>
 
 /** The file of the authority is written last, so that an interrupted step has not happened and can be repeated. */
 function trustEverywhere(root: string, trusted: readonly string[]): WrittenFile[] {
-  const caFiles = [...readIssued(root).map(({ files }) => files.caFile), authorityFiles(root).caFile];
+  const caFiles = [...readIssued(root).flatMap(({ holder, files }) => (holder.kind === "device" ? [] : files.caFile)), authorityFiles(root).caFile];
   return caFiles.map((caFile) => writeTrusted(caFile, trusted));
 }

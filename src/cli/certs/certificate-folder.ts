@@ -4,6 +4,7 @@
  *     authority/   ca.crt, ca.key, and ca.next.key during a replacement
  *     broker-1/    ca.crt, broker.crt, broker.key
  *     user-ada/    ca.crt, user.crt, user.key
+ *     device-s1/   device.crt, device.key; only in the folder of a fleet, whose authority does not vouch for the brokers
  *
  * The folder of a holder contains all that it needs and no other key, so it can be handed over as a whole. `ca.crt` lists the trusted authorities: one, or two
  * during a replacement. The one that matches `ca.key` signs.
@@ -35,7 +36,7 @@ export interface Authorities {
   readonly next: Identity | undefined;
 }
 
-export const holderName = (holder: Holder): string => (holder.kind === "broker" ? `broker ${holder.nodeId}` : `user ${holder.name}`);
+export const holderName = (holder: Holder): string => (holder.kind === "broker" ? `broker ${holder.nodeId}` : `${holder.kind} ${holder.name}`);
 
 export function authorityFiles(root: string): { folder: string; caFile: string; keyFile: string; nextKeyFile: string } {
   const folder = join(root, "authority");
@@ -66,15 +67,16 @@ export function readAuthorities(root: string): Authorities {
   return { trusted, signing, next: withKey(nextKeyFile, readText(nextKeyFile)) };
 }
 
-/** Returns the certificates of all brokers, then of all users. @throws QuireError INVALID_FIELD if one of them is damaged */
+/** Returns the certificates of all brokers, then of all users, or those of all devices. @throws QuireError INVALID_FIELD if one of them is damaged */
 export function readIssued(root: string): Issued[] {
   return namesIn(root).flatMap((name) => {
-    const kind = /^(broker|user)-/.exec(name)?.[1];
+    const kind = /^(broker|user|device)-/.exec(name)?.[1];
     if (kind === undefined) return [];
     const files = filesIn(join(root, name), kind);
     const certificate = readText(files.certFile);
     if (certificate === undefined) return [];
-    const { holder, ...info } = orRefuse(`read ${files.certFile}`, () => readCertificate(certificate));
+    const { holder: named, ...info } = orRefuse(`read ${files.certFile}`, () => readCertificate(certificate));
+    const holder: Holder | undefined = kind === "device" && named?.kind === "user" ? { ...named, kind } : named;
     if (holder?.kind !== kind)
       throw new QuireError("INVALID_FIELD", `${files.certFile} is not the certificate of a ${kind}; remove its folder, and issue it again`);
     return [{ ...info, holder, files, certificate }];

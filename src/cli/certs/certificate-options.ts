@@ -40,6 +40,7 @@ export const holderOptions = {
     describe: "Name or IP address at which clients or brokers reach the broker; can be given several times",
   },
   user: { type: "string", requiresArg: true, conflicts: "host", describe: "Name of a user" },
+  device: { type: "string", requiresArg: true, conflicts: ["broker", "host", "user"], describe: "Name of a device, in the --folder of its fleet" },
 } as const;
 
 /** Returns the time from now until `days` later. @throws QuireError INVALID_FIELD */
@@ -75,4 +76,10 @@ export function userHolder(name: string): Holder {
     "INVALID_NAME",
     `${JSON.stringify(name)} is not the name of a user; use 1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`,
   );
+}
+
+/** @throws QuireError INVALID_NAME */
+export function deviceHolder(name: string): Holder {
+  if (/^[\w.@-]{1,64}$/.test(name)) return { kind: "device", name };
+  throw new QuireError("INVALID_NAME", `${JSON.stringify(name)} is not the name of a device; use 1 to 64 characters from A-Z a-z 0-9 . _ - @`);
 }

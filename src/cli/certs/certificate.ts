@@ -12,8 +12,10 @@ export interface Identity {
   readonly key: string;
 }
 
-/** The broker or user that a certificate names. */
-export type Holder = { readonly kind: "broker"; readonly nodeId: number; readonly hosts: readonly string[] } | { readonly kind: "user"; readonly name: string };
+/** The holder that a certificate names. The certificates of users and devices differ only in their authority. */
+export type Holder =
+  | { readonly kind: "broker"; readonly nodeId: number; readonly hosts: readonly string[] }
+  | { readonly kind: "user" | "device"; readonly name: string };
 
 /** Both times are milliseconds since 1970. Certificates store whole seconds. */
 export interface Validity {
@@ -77,7 +79,7 @@ export async function issueCertificate({ authority, holder, keyOf, validity }: I
     ...holderExtensions(holder),
   ];
   return await sign({
-    subject: nameOf(holder.kind === "user" ? holder.name : `Quire broker ${holder.nodeId}`),
+    subject: nameOf(holder.kind !== "broker" ? holder.name : `Quire broker ${holder.nodeId}`),
     issuer: issuer.subjectName,
     publicKey,
     issuerKey: authority.key,
@@ -89,7 +91,7 @@ export async function issueCertificate({ authority, holder, keyOf, validity }: I
 /** A broker is a server, and a client of other brokers. A user is only a client. */
 function holderExtensions(holder: Holder): x509.Extension[] {
   const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
-  if (holder.kind === "user") return [new x509.ExtendedKeyUsageExtension([clientAuth])];
+  if (holder.kind !== "broker") return [new x509.ExtendedKeyUsageExtension([clientAuth])];
   const hosts = holder.hosts.map((value): x509.JsonGeneralName => ({ type: isIP(value) === 0 ? "dns" : "ip", value }));
   return [
     new x509.ExtendedKeyUsageExtension([serverAuth, clientAuth]),

@@ -7,22 +7,32 @@ import { systemClock } from "../../base/system-ports.js";
 import { createKey, type Holder, type Identity, issueCertificate, readCertificate, type Validity } from "./certificate.js";
 import { type HolderFiles, holderFiles, holderName, type Issued, readAuthorities } from "./certificate-folder.js";
 import { certsCommand } from "./certificate-options.js";
-import { createFolder, orRefuse, readText, type WrittenFile, writeText } from "./files.js";
+import { createFolder, namesIn, orRefuse, readText, type WrittenFile, writeText } from "./files.js";
 
 /** Makes the folder of a holder, with a new key. @throws QuireError INVALID_FIELD if the folder exists, or the authority has expired */
 export async function issue(root: string, holder: Holder, validity: Validity): Promise<WrittenFile[]> {
   const { trusted, signing } = readAuthorities(root);
   checkUnexpired(signing, root);
+  checkSeparate(root, holder);
   const files = holderFiles(root, holder);
   if (existsSync(files.folder)) {
-    const option = holder.kind === "broker" ? `--broker ${holder.nodeId}` : `--user ${holder.name}`;
+    const option = holder.kind === "broker" ? `--broker ${holder.nodeId}` : `--${holder.kind} ${holder.name}`;
     throw new QuireError(
       "INVALID_FIELD",
       `${files.folder} exists; to replace the certificate of ${holderName(holder)}, use ${certsCommand(`renew ${option}`, { folder: root })}`,
     );
   }
   createFolder(files.folder);
-  return [writeTrusted(files.caFile, trusted), ...(await writeCertificate({ signing, holder, files, validity, keyOf: undefined }))];
+  const authority = holder.kind === "device" ? [] : [writeTrusted(files.caFile, trusted)];
+  return [...authority, ...(await writeCertificate({ signing, holder, files, validity, keyOf: undefined }))];
+}
+
+/** With a certificate from the cluster's authority, a device would log in as the user of the same name. */
+function checkSeparate(root: string, { kind }: Holder): void {
+  const other = namesIn(root).find((name) => (kind === "device" ? /^(broker|user)-/ : /^device-/).test(name));
+  if (other === undefined) return;
+  const remedy = "name another --folder; quire certs init --folder FLEET makes the authority of a fleet";
+  throw new QuireError("INVALID_FIELD", `${root} contains ${other}, and devices cannot share an authority with brokers or users; ${remedy}`);
 }
 
 export interface Renewal {

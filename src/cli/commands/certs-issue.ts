@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import type { Holder } from "../certs/certificate.js";
 import { holderFiles } from "../certs/certificate-folder.js";
-import { brokerHolder, daysOption, folderOption, holderOptions, userHolder, validFor } from "../certs/certificate-options.js";
+import { brokerHolder, daysOption, deviceHolder, folderOption, holderOptions, userHolder, validFor } from "../certs/certificate-options.js";
 import { issue } from "../certs/issuing.js";
 import { printWritten, shortenedNote } from "../certs/print-written.js";
 import { command } from "../command-line/command.js";
@@ -9,15 +9,17 @@ import { jsonOption } from "../options/shared-options.js";
 
 export const certsIssueCommand = command({
   usage: "certs issue",
-  summary: "Make the key and the certificate of a broker or a user",
+  summary: "Make the key and the certificate of a broker, a user or a device",
   options: { ...holderOptions, ...daysOption, ...folderOption, ...jsonOption },
   examples: [
     ["$0 certs issue --broker 4 --host broker-4.example --host 10.0.0.4", "for a broker"],
     ["$0 certs issue --user billing --days 90", "for a user who logs in with a certificate"],
+    ["$0 certs issue --device s-17 --folder sensors", "for a device, after quire certs init --folder sensors"],
   ],
-  async run({ broker, host = [], user, days, folder, json }) {
-    const holder = broker !== undefined ? brokerHolder(broker, host) : user !== undefined ? userHolder(user) : undefined;
-    if (holder === undefined) throw new QuireError("INVALID_FIELD", "missing: --broker with --host, or --user");
+  async run({ broker, host = [], user, device, days, folder, json }) {
+    const client = user !== undefined ? userHolder(user) : device !== undefined ? deviceHolder(device) : undefined;
+    const holder = broker !== undefined ? brokerHolder(broker, host) : client;
+    if (holder === undefined) throw new QuireError("INVALID_FIELD", "missing: --broker with --host, or --user, or --device");
     const validity = validFor(days);
     const written = await issue(folder, holder, validity);
     printWritten(written, { json, next: [...shortenedNote(written, validity.expiresMs, folder), nextStep(holder, holderFiles(folder, holder).folder)] });
@@ -25,6 +27,8 @@ export const certsIssueCommand = command({
 });
 
 function nextStep(holder: Holder, folder: string): string {
+  if (holder.kind === "device")
+    return `Give ${folder} and the cluster's ca.crt to the device. It logs in as device:FLEET:${holder.name} if tls.deviceCaFiles has FLEET=FILE, where FILE is the fleet's authority/ca.crt.`;
   if (holder.kind === "user")
     return `Give ${folder} to the user. The certificate logs in while ${holder.name} is a user of the cluster, or is in auth.administrators.`;
   return `Copy the files in ${folder} to the broker's machine. Set tls.certFile to broker.crt, tls.keyFile to broker.key, and tls.caFile and tls.clientCaFile to ca.crt. For a new broker, copy the quire.yaml of another one, change nodeId and the addresses, and replace peers with join.`;

@@ -9,7 +9,7 @@ import { jsonOption } from "../options/shared-options.js";
 
 export const certsRenewCommand = command({
   usage: "certs renew",
-  summary: "Renew the certificates in a folder, or that of one broker or user",
+  summary: "Renew the certificates in a folder, or that of one broker, user or device",
   options: {
     ...holderOptions,
     authority: { type: "boolean", default: false, describe: `First extend the authority to ${AUTHORITY_DAYS} days from now; its key stays` },
@@ -45,13 +45,16 @@ interface Selection {
   readonly broker: number | undefined;
   readonly host: readonly string[] | undefined;
   readonly user: string | undefined;
+  readonly device: string | undefined;
   readonly authority: boolean;
 }
 
 /** Returns the certificates to renew, with the hosts that they get. @throws QuireError INVALID_FIELD */
-function select({ folder, broker, host, user, authority }: Selection): Issued[] {
+function select({ folder, broker, host, user, device, authority }: Selection): Issued[] {
   if (host !== undefined && broker === undefined) throw new QuireError("INVALID_FIELD", "--host needs --broker, because it replaces the hosts of one broker");
-  const name = broker !== undefined ? `broker ${broker}` : user !== undefined ? `user ${user}` : undefined;
+  const name = Object.entries({ broker, user, device })
+    .find(([, given]) => given !== undefined)
+    ?.join(" ");
   const selected = readIssued(folder).filter(({ holder }) => name === undefined || holderName(holder) === name);
   if (selected.length === 0 && (name !== undefined || !authority)) {
     throw new QuireError("INVALID_FIELD", `${folder} has no certificate of ${name ?? "a broker or user"}; make one with quire certs issue`);

@@ -20,10 +20,10 @@ export interface AcceptedConnection {
 
 /** The totals of a connection at one time of the monotonic clock. */
 interface Sample {
-  readonly atMs: number;
-  readonly bytesIn: number;
-  readonly bytesOut: number;
-  readonly requests: number;
+  atMs: number;
+  bytesIn: number;
+  bytesOut: number;
+  requests: number;
 }
 
 /** The rates of a younger connection are divided by this time, so that its first request does not look like a flood. */
@@ -52,7 +52,7 @@ export class ClientConnection {
     this.openedMs = Math.floor(clock.wallMs());
     this.#openedMonotonicMs = clock.monotonicMs();
     this.#older = { atMs: this.#openedMonotonicMs, bytesIn: 0, bytesOut: 0, requests: 0 };
-    this.#newer = this.#older;
+    this.#newer = { atMs: this.#openedMonotonicMs, bytesIn: 0, bytesOut: 0, requests: 0 };
   }
 
   get clientId(): string {
@@ -73,15 +73,22 @@ export class ClientConnection {
     if (clientId !== "") this.#clientId = clientId;
     if (caller?.principal === undefined) return;
     const { principal, credential } = caller;
-    if (principal !== this.#user) this.#otherUsers = this.users.filter((user) => user !== principal).slice(0, connectionLimits.otherUsers);
+    if (this.#user !== undefined && principal !== this.#user)
+      this.#otherUsers = this.users.filter((user) => user !== principal).slice(0, connectionLimits.otherUsers);
     this.#user = principal;
     this.#credential = credential;
   }
 
   sample(nowMs: number): void {
     const { bytesRead, bytesWritten } = this.accepted.traffic;
+    // A new object would live long enough to reach the old generation, so idle connections would fill it with garbage.
+    const reused = this.#older;
+    reused.atMs = nowMs;
+    reused.bytesIn = bytesRead;
+    reused.bytesOut = bytesWritten;
+    reused.requests = this.#requests;
     this.#older = this.#newer;
-    this.#newer = { atMs: nowMs, bytesIn: bytesRead, bytesOut: bytesWritten, requests: this.#requests };
+    this.#newer = reused;
     this.subscriptions.age();
   }
 

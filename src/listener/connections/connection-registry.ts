@@ -4,6 +4,7 @@ import { type ConnectionPlace, type ConnectionQuery, comparePlaces, rankOf, type
 import { QuireError } from "../../base/errors.js";
 import { connectionLimits } from "../../base/limits.js";
 import type { Clock, Random, Timer } from "../../base/ports.js";
+import { visitInTurns } from "../../base/visit-in-turns.js";
 import type { LocalConnections } from "../../routing/connections.js";
 import { type AcceptedConnection, ClientConnection } from "./client-connection.js";
 import { connectionMatcher } from "./connection-matcher.js";
@@ -18,8 +19,6 @@ interface Candidate extends ConnectionPlace {
   readonly connection: ClientConnection;
 }
 
-/** The connections that are sampled in one turn of the event loop. */
-const SAMPLES_PER_TURN = 2_000;
 const RUN_LENGTH = 6;
 
 /** The open connections of all clients of one broker. One timer samples their counters, and runs only while there is a connection. */
@@ -40,7 +39,7 @@ export class ConnectionRegistry implements LocalConnections {
     this.#newestSerial += 1;
     const connection = new ClientConnection(this.#newestSerial, accepted, clock);
     this.#bySerial.set(connection.serial, connection);
-    this.#timer ??= clock.every(connectionLimits.sampleMs, () => this.#sample(this.#bySerial.values()));
+    this.#timer ??= clock.every(connectionLimits.sampleMs, () => this.#sample());
     return connection;
   }
 
@@ -87,15 +86,9 @@ export class ConnectionRegistry implements LocalConnections {
     return description;
   }
 
-  #sample(rest: Iterator<ClientConnection>): void {
+  #sample(): void {
     const { clock } = this.#options;
-    const nowMs = clock.monotonicMs();
-    for (let count = 0; count < SAMPLES_PER_TURN; count++) {
-      const next = rest.next();
-      if (next.done === true) return;
-      next.value.sample(nowMs);
-    }
-    clock.soon(() => this.#sample(rest));
+    visitInTurns(clock, this.#bySerial.values(), (connection) => connection.sample(clock.monotonicMs()));
   }
 
   #describe(connection: ClientConnection, nowMs: number): ConnectionDescription {

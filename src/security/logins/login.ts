@@ -22,6 +22,8 @@ export interface CertificateCredentials {
   readonly kind: "certificate";
   readonly user: string;
   readonly expiresMs: number;
+  /** Present for a device: the role of the fleet whose authority has issued the certificate. */
+  readonly role?: string;
 }
 
 /** What a client presents, in any protocol. */
@@ -31,7 +33,7 @@ export type Credentials = PasswordCredentials | ScramCredentials | CertificateCr
 export interface Login {
   readonly user: string;
   readonly credential: CredentialKind;
-  /** The roles that a JWT names. */
+  /** The roles that a JWT names, or the role of a device. */
   readonly roles?: readonly string[];
   /** Present if the user of a JWT may have further roles. */
   readonly hasUnknownRoles?: true;
@@ -51,6 +53,8 @@ export interface LoginConnection {
   readonly address: string;
   /** The client id in the first call of the connection. */
   readonly clientId?: string;
+  /** Whether the login may wait in the `FleetQueue`. */
+  readonly isOfFleet?: boolean;
   /** The keys of the latest logins on this connection, and of refusals that are audited only once. `Logins` maintains it. */
   readonly seen: Set<string>;
 }
@@ -61,7 +65,7 @@ export function certificateOf(connection: {
   readonly certificateProblem?: string;
 }): CertificateCredentials | undefined {
   const { certificate, certificateProblem: problem } = connection;
-  if (certificate !== undefined) return { kind: "certificate", user: certificate.user, expiresMs: certificate.expiresMs };
+  if (certificate !== undefined) return { kind: "certificate", ...certificate };
   if (problem === undefined) return undefined;
   const message = `the client certificate is not accepted: ${problem}`;
   throw problem.includes("expired") ? new QuireError("CREDENTIALS_EXPIRED", message) : new QuireError("CREDENTIALS_REFUSED", message, { details: { problem } });

@@ -1,10 +1,13 @@
 import { unreachable } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
+import { MQTT_LEVEL } from "../../base/feature-level.js";
 import type { Clock, ClusterTime, Logger, Metrics } from "../../base/ports.js";
 import { metadataNotRead } from "../../base/refusals.js";
 import type { SetUser } from "../../cluster/access-info.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Audit } from "../audit.js";
+import { DeviceLogin } from "./device-login.js";
+import { FleetQueue } from "./fleet-queue.js";
 import { JwtLogins, type JwtSettings } from "./jwt-logins.js";
 import { type Credentials, credentialsRefused, type Login, type LoginConnection, type PasswordCredentials } from "./login.js";
 import { LoginReports } from "./login-reports.js";
@@ -17,7 +20,7 @@ import { sourceOf } from "./source-of.js";
 import { certificateLogin, type Identities, passwordKey, tokenLogin } from "./stored-logins.js";
 
 export interface LoginsOptions {
-  readonly view: Pick<ClusterView, "self" | "ready" | "access">;
+  readonly view: Pick<ClusterView, "self" | "ready" | "access" | "featureLevel">;
   /** Brings `view.access` up to date. Resolves with false if the controller does not confirm that it is. */
   readonly catchUp: () => Promise<boolean>;
   /** Sends a command of the broker itself to the controller. Without it, imported passwords are never replaced. */
@@ -44,6 +47,7 @@ export class Logins {
   readonly #throttle: LoginThrottle;
   readonly #passwords: PasswordLogins;
   readonly #jwts: JwtLogins | undefined;
+  readonly #fleets = new FleetQueue();
   readonly #watch: LoginWatch;
   /** The ids of the imported passwords that are being replaced. */
   readonly #replacing = new Set<number>();
@@ -57,7 +61,7 @@ export class Logins {
     this.#throttle = new LoginThrottle(clock);
     this.#passwords = new PasswordLogins(this.#identities, this.#throttle, clock);
     this.#jwts = jwt.issuer === "" ? undefined : new JwtLogins(jwt, { clock, logger, nowMs });
-    this.#watch = new LoginWatch(clock);
+    this.#watch = new LoginWatch(clock, (login) => this.refusalOf(login));
     this.reports = new LoginReports({ access: view.access, audit, metrics });
   }
 
@@ -90,7 +94,7 @@ export class Logins {
 
   /** Calls `end` about a second after the credentials are revoked or expire, unless the returned function was called before. */
   watch(login: Login, end: (error: QuireError) => void): () => void {
-    return this.#watch.add({ refusal: () => this.refusalOf(login), end });
+    return this.#watch.add({ login, end });
   }
 
   /** Old metadata may contain revoked credentials and rules. Only an administrator with a certificate or a JWT depends on neither. */
@@ -106,7 +110,9 @@ export class Logins {
         if (!this.#options.view.ready) return undefined;
         return "proves" in credentials ? this.#passwords.provenAtOnce(credentials, connection) : this.#passwords.cached(credentials, connection);
       case "certificate":
-        return certificateLogin(this.#identities, credentials);
+        if (credentials.role === undefined) return certificateLogin(this.#identities, credentials);
+        // Below this level, no rule can lock a device out.
+        return this.#options.view.featureLevel < MQTT_LEVEL ? undefined : new DeviceLogin(this.#identities, credentials, credentials.role);
       case "token":
         return tokenLogin(this.#identities, credentials.secret);
       case "jwt":
@@ -117,9 +123,8 @@ export class Logins {
   }
 
   async #logInSlowly(credentials: Credentials, connection: LoginConnection, signal: AbortSignal): Promise<Login> {
-    const source = sourceOf(connection.address);
     try {
-      const login = await this.#throttle.hold(source, () => this.#check(credentials, connection, signal));
+      const login = await this.#checkInTurn(credentials, connection, signal);
       this.reports.accepted(login, connection);
       if (credentials.kind === "password" && !("proves" in credentials)) this.#replaceImported(credentials, login, connection);
       return login;
@@ -143,6 +148,20 @@ export class Logins {
       .finally(() => this.#replacing.delete(id));
   }
 
+  async #checkInTurn(credentials: Credentials, connection: LoginConnection, signal: AbortSignal): Promise<Login> {
+    const source = sourceOf(connection.address);
+    const isGuess = credentials.kind === "password" && ("proves" in credentials || !this.#passwords.isKnownMistake(credentials, source));
+    const check = (): Promise<Login> => this.#throttle.hold(source, () => this.#check(credentials, connection, signal));
+    try {
+      return await (connection.isOfFleet ? this.#fleets.run(credentials, source, signal, check) : check());
+    } catch (thrown) {
+      // A slow provider and a full queue are no failures of the source.
+      const isUnchecked = isUncheckedJwt(credentials, thrown) || (thrown instanceof QuireError && ["THROTTLED", "CANCELLED"].includes(thrown.reason));
+      if (!isGuess && !isUnchecked) await this.#throttle.delayRefusal(source);
+      throw thrown;
+    }
+  }
+
   async #check(credentials: Credentials, connection: LoginConnection, signal: AbortSignal): Promise<Login> {
     const source = sourceOf(connection.address);
     if (credentials.kind === "password") {
@@ -151,18 +170,9 @@ export class Logins {
         "proves" in credentials ? passwords.prove(credentials, source, signal) : passwords.attempt(credentials, source, signal),
       );
     }
-    try {
-      if (credentials.kind !== "jwt") return await this.#withNewest(credentials, async () => this.#known(credentials, connection));
-      if (this.#jwts === undefined) throw credentialsRefused("the token is not an API token, and this broker accepts no JWTs without jwt.issuer");
-      return this.#unlessRefused(await this.#jwts.check(credentials.secret, source));
-    } catch (thrown) {
-      // A slow provider is no failure of the source, and must not delay its other logins.
-      if (isUncheckedJwt(credentials, thrown)) throw thrown;
-      // These credentials cannot be guessed, so only their refusal waits. The delay limits the lines of the audit log.
-      this.#throttle.failed(source);
-      await this.#throttle.delay(source);
-      throw thrown;
-    }
+    if (credentials.kind !== "jwt") return await this.#withNewest(credentials, async () => this.#known(credentials, connection));
+    if (this.#jwts === undefined) throw credentialsRefused("the token is not an API token, and this broker accepts no JWTs without jwt.issuer");
+    return this.#unlessRefused(await this.#jwts.check(credentials.secret, source));
   }
 
   /** Runs `find` once more if it fails and this broker has lacked a change that may explain the failure. */
@@ -191,6 +201,8 @@ const isUncheckedJwt = ({ kind }: Credentials, thrown: unknown): boolean => kind
 function unknownCredentials(credentials: Credentials): QuireError {
   if (credentials.kind === "password") return credentialsRefused("the user or the password is wrong");
   if (credentials.kind !== "certificate") return credentialsRefused("the API token is wrong or was revoked");
+  if (credentials.role !== undefined)
+    return credentialsRefused(`devices need feature level ${MQTT_LEVEL}; upgrade all brokers, then run: quire cluster upgrade`);
   return credentialsRefused(`the certificate names the user ${JSON.stringify(credentials.user)}, which does not exist; create the user first`);
 }
 

@@ -1,8 +1,10 @@
 import { createHmac } from "node:crypto";
 import { QuireError } from "../../base/errors.js";
+import { accessLimits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Clock } from "../../base/ports.js";
 import { secretBytes } from "../../base/system-ports.js";
+import type { StoredPassword } from "../../cluster/access-info.js";
 import { FailureCounts } from "./failure-counts.js";
 import { FairQueue } from "./fair-queue.js";
 import { deriveImported } from "./imported-password.js";
@@ -15,7 +17,8 @@ import { deriveVerifier, newParameters, parametersOf, type ScramParameters } fro
 import { sourceOf } from "./source-of.js";
 import { type Identities, passwordLogin, validPasswords } from "./stored-logins.js";
 
-const PASSWORDS_KEPT = 10_000;
+const PASSWORDS_KEPT = accessLimits.users;
+const MISTAKES_KEPT = 10_000;
 
 /** A check that concurrent calls from one source share. */
 interface Attempt {
@@ -42,6 +45,8 @@ export class PasswordLogins {
   /** Count the passwords that were not in the cache, by source and user, and by connection and user. */
   readonly #pairMisses: FailureCounts;
   readonly #connectionMisses: FailureCounts;
+  /** The failed attempts, with the stored password at their time. A device with an outdated password repeats one for ever, which is no further guess. */
+  readonly #mistakes = new RecentMap<StoredPassword | "none">(MISTAKES_KEPT);
   readonly #attempts = new Map<string, Attempt>();
   readonly #turns = new FairQueue({ runningMax: 1_000, waitingMax: 2_000, waitingPerSourceMax: 200 });
 
@@ -66,6 +71,16 @@ export class PasswordLogins {
     this.#connectionMisses.add(`${address} ${user}`);
     if (isKnownPair) this.#pairMisses.add(pair);
     return undefined;
+  }
+
+  /** Whether the source has sent this wrong password before. Its attempt still takes a turn, because a quick answer would reveal the mistakes of neighbours. */
+  isKnownMistake(credentials: PasswordCredentials, source: string): boolean {
+    return this.#mistakes.get(this.#attemptKey(credentials, source)) === this.#storedFor(credentials);
+  }
+
+  /** Every change replaces the object, whereas a password keeps its id when it gets a second verifier. */
+  #storedFor({ user }: PasswordCredentials): StoredPassword | "none" {
+    return this.#identities.access.user(user)?.password ?? "none";
   }
 
   /** Returns undefined for a wrong password or an unknown user, and counts the failure. @throws QuireError THROTTLED, CANCELLED */
@@ -123,11 +138,14 @@ export class PasswordLogins {
     // The digest has a fixed size, and hides a password that was typed in place of the name.
     const user = this.#digestOf({ user: credentials.user, password: "" });
     await this.#throttle.delay(source, user);
+    const [key, stored] = [this.#attemptKey(credentials, source), this.#storedFor(credentials)];
+    if (this.#mistakes.get(key) === stored) return undefined;
     const digest = this.#digestOf(credentials);
     const known = this.#verifiers.get(digest);
     const verifier = this.#loginOf(credentials, known) === undefined ? await keyDerivations.run(source, () => this.#derive(credentials)) : known;
     if (verifier === undefined) {
       this.#throttle.failed(source, user);
+      this.#mistakes.set(key, stored);
       return undefined;
     }
     this.#verifiers.set(digest, verifier);

@@ -24,13 +24,15 @@ export interface MeterParts {
   readonly clock: Clock;
 }
 
+const NONE: readonly never[] = [];
+
 /** The limits that apply to one client at present. It looks them up on first use, and again after a change. */
 export class Meter {
   readonly client: Client;
   readonly #parts: MeterParts;
   #generation = -1;
-  #rates: AppliedRate[] = [];
-  #connectionLimits: AppliedQuota[] = [];
+  #rates: readonly AppliedRate[] = NONE;
+  #connectionLimits: readonly AppliedQuota[] = NONE;
 
   constructor(client: Client, parts: MeterParts) {
     this.client = client;
@@ -68,15 +70,15 @@ export class Meter {
   #lookUp(): void {
     const { access, accounts, clock } = this.#parts;
     this.#generation = accounts.generation;
-    this.#rates = [];
-    this.#connectionLimits = [];
+    this.#rates = NONE;
+    this.#connectionLimits = NONE;
     if (access.quotaCount === 0) return;
     const matching = matchingQuotas(access, this.client);
     for (const limit of LIMITS) {
       for (const quota of enforcingQuotas(matching, limit)) {
         const account = accounts.of(quota, this.client);
-        if (limit === "connections") this.#connectionLimits.push({ quota, account });
-        else this.#rates.push({ quota, account, rate: limit, bucket: account.bucket(limit, quota, clock.monotonicMs()) });
+        if (limit === "connections") this.#connectionLimits = this.#connectionLimits.concat({ quota, account });
+        else this.#rates = this.#rates.concat({ quota, account, rate: limit, bucket: account.bucket(limit, quota, clock.monotonicMs()) });
       }
     }
   }

@@ -162,3 +162,17 @@ test("the commands that are proposed as the next step name the given folder", as
   check(await space.succeed("certs", "replace-authority", "add"), "replace-authority switch --new-key");
   check(await space.succeed("certs", "replace-authority", "switch"), "replace-authority retire");
 });
+
+test("devices get certificates only from an authority of their own, and never its ca.crt", async () => {
+  using cluster = await withCertificates();
+  assert.match(await cluster.refusal("certs", "issue", "--device", "admin"), /devices cannot share an authority/);
+  using fleet = new Workspace();
+  await fleet.succeed("certs", "init");
+  assert.match(await fleet.succeed("certs", "issue", "--device", "S-17"), /device:FLEET:S-17/);
+  assert.match(await fleet.refusal("certs", "issue", "--user", "ada"), /devices cannot share an authority/);
+  assert.match(await fleet.succeed("certs", "list"), /device S-17/);
+  const before = fleet.contents();
+  await fleet.succeed("certs", "renew", "--device", "S-17", "--authority");
+  assert.deepEqual(fleet.changedSince(before), ["authority/ca.crt", "device-S-17/device.crt"]);
+  assert.ok(trusts(fleet.read("authority/ca.crt"), fleet.read("device-S-17/device.crt")));
+});

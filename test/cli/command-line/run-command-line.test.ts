@@ -71,7 +71,7 @@ test("errors of usage name the problem and the remedy", async (context) => {
     [["quota", "set", "--user", "alice", "--requests", " "], /--requests takes a whole number/],
     [["consume", "a", "--count", "", "--from", "newest"], /--from newest is not/],
     [["rule", "allow", "alice", "produce", "--topic", "a"], /produce is not an operation; use read, write, /],
-    [["rule", "deny", "alice", "read"], /give --topic, --group, --producer or --cluster/],
+    [["rule", "deny", "alice", "read"], /give --topic, --group, --producer, --mqtt or --cluster/],
     [["quota", "set", "--bytes-in", "1MiB"], /give --user or --client-id/],
     [["quota", "set", "--user", "alice"], /the quota has no limit above 0/],
     [["user", "update", "alice"], /nothing to change/],

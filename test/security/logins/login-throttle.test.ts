@@ -97,3 +97,24 @@ test("a name without a password gets a salt of the usual form, which does not ch
   assert.deepEqual(again, nobody);
   assert.notDeepEqual(other, nobody);
 });
+
+test("correct passwords between guesses give a guesser no further guesses", async () => {
+  const fixture = await withAlice();
+  for (const at of GROWING_DELAYS_MS.keys()) await delayOf(fixture, password(`user-${at}`, "guess"), "10.0.0.9");
+  for (const user of ["a", "b", "c"]) {
+    await fixture.setPassword(user, "own secret");
+    const ownMs = await delayOf(fixture, password(user, "own secret"), "10.0.0.9");
+    assert.equal(ownMs + (await delayOf(fixture, password("alice", `guess ${user}`), "10.0.0.9")), 1_000);
+  }
+});
+
+test("a repeated wrong password or token delays only its own refusal, and the password works once it is set", async () => {
+  const fixture = await withAlice();
+  for (const wrong of [password("alice", "next secret"), { kind: "token", secret: "quire_old" } as const]) {
+    for (const _ of GROWING_DELAYS_MS) await delayOf(fixture, wrong, "10.0.0.9");
+    assert.equal(await delayOf(fixture, wrong, "10.0.0.9"), 1_000);
+  }
+  assert.equal(await delayOf(fixture, right, "10.0.0.9"), 0);
+  await fixture.setPassword("alice", "next secret");
+  await fixture.logIn(password("alice", "next secret"), connection("10.0.0.9:1"));
+});

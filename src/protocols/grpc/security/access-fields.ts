@@ -1,6 +1,6 @@
 /** Checks of the fields of SecurityService. An error never repeats a field that may hold a secret by mistake. */
 import { type AccessRule, OPERATIONS, type Quota, RESOURCES } from "../../../base/access/access.js";
-import { isJwtName, isStoredName, JWT_PREFIX } from "../../../base/access/access-names.js";
+import { isDeviceName, isJwtName, isStoredName, JWT_PREFIX } from "../../../base/access/access-names.js";
 import { isRuleName, ruleFilterProblem } from "../../../base/access/rule-names.js";
 import { accessLimits } from "../../../base/limits.js";
 import { isTokenId } from "../../../security/logins/api-token.js";
@@ -8,11 +8,11 @@ import type { ChangeRulesRequest, SetQuotaRequest } from "../../../wire/messages
 import { count, integer, refuseField, required } from "../validate.js";
 
 const STORED_NAMES = `1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`;
-const ANY_NAMES = `${STORED_NAMES}, or ${JWT_PREFIX} and the exact name in a JWT`;
+const ANY_NAMES = `${STORED_NAMES}, or ${JWT_PREFIX} and the exact name in a JWT, or is device:FLEET:NAME for a device and device:FLEET for its role`;
 const CLIENT_ID = /^[\x20-\x7e]*$/;
 
 const shown = (text: string): string => `is ${JSON.stringify(text.slice(0, 150))}`;
-const isAnyName = (name: string): boolean => isStoredName(name) || isJwtName(name);
+const isAnyName = (name: string): boolean => isStoredName(name) || isJwtName(name) || isDeviceName(name);
 
 /** Checks the name of a stored user or of its role. @throws QuireError INVALID_NAME */
 export function storedName(name: string, field: string): string {
@@ -45,6 +45,8 @@ export const tokenIdField = (id: string, field: string): string =>
   isTokenId(id) ? id : refuseField(field, "is not the id of a token", 'use the 16 hexadecimal digits that "quire token list" shows');
 
 export function principalField(principal: string, field: string): string {
+  // Such a rule would apply to nobody, and a device that it should lock out would stay connected.
+  if (/^(user:device:[^:]*$|role:device:.*:)/.test(principal)) refuseField(field, shown(principal), "use user:device:FLEET:NAME or role:device:FLEET");
   const isValid = principal === "user:*" || (/^(user|role):/.test(principal) && isAnyName(principal.slice("user:".length)));
   return isValid ? principal : refuseField(field, shown(principal), `use user:NAME, role:NAME or user:*; a name has ${ANY_NAMES}`);
 }
