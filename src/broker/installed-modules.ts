@@ -5,6 +5,7 @@ import { kafkaGroupsModule } from "./kafka-groups/kafka-groups-module.js";
 import { retainedModule } from "./mqtt/retained/retained-module.js";
 import type { PartitionModule } from "./partition/partition-module.js";
 import { producersModule } from "./producers/producers-module.js";
+import { mqttSessionsModule } from "./mqtt/sessions/mqtt-sessions-module.js";
 import { queuesModule } from "./queues/queues-module.js";
 import { transactionModules } from "./transactions/transaction-modules.js";
 
@@ -14,6 +15,7 @@ export const installedModules: readonly PartitionModule[] = [
   groupOffsetsModule,
   queuesModule,
   kafkaGroupsModule,
+  mqttSessionsModule,
   ...transactionModules,
   copiesModule,
   retainedModule,

@@ -8,6 +8,8 @@ export const mqttLimits = {
   nameLevels: 64,
   clientIdBytes: 512,
   subscriptionsPerSession: 1_000,
+  /** The characters of all filters of a session. */
+  filterCharsPerSession: 256 * KIB,
   /** A will with its name and properties. Each replica of its coordinator keeps it in memory. */
   willBytes: 64 * KIB,
   /** The upper bound of the setting `mqtt.inflightMax`. */
@@ -16,10 +18,10 @@ export const mqttLimits = {
   storedPacketIdMax: 0x7fff,
 
   coordinator: {
-    /** The approximate size of sessions, wills and subscriptions above which no more are accepted. */
-    sessionBytes: 48 * MIB,
-    /** The size of the outbox above which QoS 2 messages must wait. Wills always enter it. */
-    outboxBytes: 8 * MIB,
+    /** The approximate size of sessions, wills, subscriptions and the outbox above which no more are accepted. */
+    sessionBytes: 64 * MIB,
+    /** The size of the outbox above which a message with QoS 2 ends its connection. Wills always enter it. */
+    outboxBytes: 32 * MIB,
     /** The runs of consecutive offsets in all backlogs. Beyond it, the longest backlogs lose their oldest messages. */
     backlogRuns: 500_000,
     /** The deliveries that wait for an acknowledgement. Beyond it, each client has only one. */

@@ -1,0 +1,188 @@
+import type { Backlogs } from "./backlogs.js";
+import { bytesOf, type Ledger, type SeatEnd } from "./ledger.js";
+import type { Subscriber, Subscription } from "./match-list.js";
+import { Seats } from "./seats.js";
+import type { Loan, Membership, Place, Refusal, SeatId, StepOf } from "./steps.js";
+
+export interface Member {
+  readonly group: SharedGroup;
+  readonly clientId: string;
+  readonly session: number;
+  /** Whether the session outlives a failed host. */
+  readonly isStored: boolean;
+  epoch: number;
+  seat: (SeatId & { readonly window: number }) | undefined;
+  /** By serial, oldest first. */
+  readonly loans: Map<number, Loan>;
+}
+
+/** The group collects messages also while all members are offline, like a subscription with QoS 1. */
+const GROUP_GRANT = 1;
+
+/** The sessions that have subscribed to one `$share/GROUP/FILTER`. The group owns the backlog, so no message waits for an offline member. */
+export class SharedGroup implements Subscriber {
+  readonly subscription: Subscription;
+  readonly members = new Map<string, Member>();
+  /** The online members that have room, in the order of their turns. */
+  readonly ready = new Set<Member>();
+  /** The unclaimed loans of members that have gone. They precede the backlog. */
+  returned: Place[] = [];
+  /** Counts the messages that were taken from the backlog, so that the sources take turns. */
+  turn = 0;
+  online = 0;
+  lost = 0;
+
+  constructor(backlogs: Backlogs, filter: string) {
+    this.subscription = backlogs.subscribe(this, filter, GROUP_GRANT);
+  }
+
+  get filter(): string {
+    return this.subscription.list.filter;
+  }
+
+  get isOnline(): boolean {
+    return this.online > 0;
+  }
+}
+
+export class SharedGroups {
+  readonly byFilter = new Map<string, SharedGroup>();
+  readonly seats = new Seats<Member>();
+  readonly #ledger: Ledger;
+  readonly #backlogs: Backlogs;
+
+  constructor(ledger: Ledger, backlogs: Backlogs) {
+    this.#ledger = ledger;
+    this.#backlogs = backlogs;
+  }
+
+  join(step: StepOf<"join">): Refusal | undefined {
+    const { host, seat, window, session, epoch } = step;
+    if (this.seats.get(step) !== undefined) return undefined;
+    const former = this.#find(step);
+    if (former === undefined && this.#ledger.isFull) return "full";
+    if (former !== undefined && former.epoch > epoch) return "no seat";
+    if (former !== undefined) this.#unseat(former, "taken over", former.session === session);
+    const member = this.#find(step) ?? this.addMember(step, step.isStored);
+    member.epoch = epoch;
+    this.seat(member, { host, seat, window });
+    this.#offerTo(member);
+    return undefined;
+  }
+
+  /** Adds an offline member, and its group if that is missing. */
+  addMember({ filter, clientId, session, epoch }: Membership, isStored: boolean): Member {
+    const group = this.byFilter.get(filter) ?? new SharedGroup(this.#backlogs, filter);
+    const member: Member = { group, clientId, session, isStored, epoch, seat: undefined, loans: new Map() };
+    this.byFilter.set(filter, group);
+    group.members.set(clientId, member);
+    this.#ledger.counts.bytes += sizeOf(member);
+    return member;
+  }
+
+  seat(member: Member, seat: NonNullable<Member["seat"]>): void {
+    member.seat = seat;
+    member.group.online += 1;
+    this.seats.add(seat, member);
+  }
+
+  claim({ loans }: Member, serials: readonly number[]): void {
+    for (const serial of serials) {
+      const loan = loans.get(serial);
+      if (loan !== undefined) loan.isClaimed = true;
+    }
+  }
+
+  settle(member: Member, serials: readonly number[]): void {
+    for (const serial of serials) if (member.loans.delete(serial)) this.#ledger.counts.flights -= 1;
+    this.#offerTo(member);
+  }
+
+  leave(member: Member, stays: boolean): void {
+    const { group, loans, seat } = member;
+    if (seat !== undefined) {
+      this.seats.delete(seat);
+      group.online -= 1;
+    }
+    member.seat = undefined;
+    group.ready.delete(member);
+    const unclaimed = [...loans.values()].filter(({ isClaimed }) => !isClaimed);
+    for (const { serial } of unclaimed) loans.delete(serial);
+    group.returned = unclaimed.map(({ source, offset }) => ({ source, offset })).concat(group.returned);
+    if (!stays) this.#remove(member);
+    this.lend(group);
+  }
+
+  abandon(host: string): void {
+    const members = this.seats.ofHost(host).map(([, member]) => member);
+    for (const member of members) member.group.ready.delete(member);
+    for (const member of members) this.#unseat(member, "abandoned", member.isStored);
+  }
+
+  /** The epoch protects a member that has joined again since its session was asked. */
+  expel(membership: Membership): void {
+    const member = this.#find(membership);
+    if (member?.epoch === membership.epoch && member.seat === undefined) this.leave(member, false);
+  }
+
+  /** Gives the next messages to the ready members in turn. */
+  lend(group: SharedGroup): void {
+    const ledger = this.#ledger;
+    const given = new Map<Member, Loan[]>();
+    // The iteration also visits the members that it adds again.
+    for (const member of group.ready) {
+      const place = group.returned.shift() ?? this.#takeFromBacklog(group);
+      if (place === undefined) break;
+      const loan = { serial: ledger.nextSerial(), source: place.source, offset: place.offset };
+      member.loans.set(loan.serial, loan);
+      if (given.get(member)?.push(loan) === undefined) given.set(member, [loan]);
+      group.ready.delete(member);
+      if (this.#hasRoom(member)) group.ready.add(member);
+    }
+    for (const [{ seat }, loans] of given) ledger.observer?.given(seat as SeatId, loans);
+  }
+
+  #takeFromBacklog(group: SharedGroup): Place | undefined {
+    const [place] = this.#backlogs.take([group.subscription], 1, group.turn);
+    if (place === undefined) return undefined;
+    group.turn += 1;
+    this.#ledger.counts.flights += 1;
+    return place;
+  }
+
+  #hasRoom({ loans, seat }: Member): boolean {
+    return seat !== undefined && loans.size < (this.#ledger.isCrowded ? 1 : seat.window);
+  }
+
+  #offerTo(member: Member): void {
+    if (this.#hasRoom(member)) member.group.ready.add(member);
+    this.lend(member.group);
+  }
+
+  #find({ filter, clientId }: Membership): Member | undefined {
+    return this.byFilter.get(filter)?.members.get(clientId);
+  }
+
+  #unseat(member: Member, why: SeatEnd, stays: boolean): void {
+    if (member.seat !== undefined) this.#ledger.observer?.unseated(member.seat, why);
+    this.leave(member, stays);
+  }
+
+  /** The standard forbids giving claimed loans to another member. A group ends with its last member. */
+  #remove(member: Member): void {
+    const { group, clientId, loans } = member;
+    const ledger = this.#ledger;
+    group.members.delete(clientId);
+    const isLast = group.members.size === 0;
+    const lost = loans.size + (isLast ? group.returned.length : 0);
+    group.lost += lost;
+    ledger.drop("session_ended", lost, { clientId, filter: group.filter });
+    ledger.counts.flights -= lost;
+    ledger.counts.bytes -= sizeOf(member);
+    if (!isLast) return;
+    this.byFilter.delete(group.filter);
+    this.#backlogs.unsubscribe(group.subscription, "session_ended");
+  }
+}
+
+const sizeOf = ({ group, clientId }: Member): number => bytesOf(group.filter) + bytesOf(clientId);
