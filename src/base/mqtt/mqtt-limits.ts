@@ -46,7 +46,7 @@ export const mqttLimits = {
   /** A backlog is read in whole batches, so they are small. */
   batchBytes: 128 * KIB,
   /** The decoded batches that a broker keeps. */
-  cacheBytes: 48 * MIB,
+  cacheBytes: 24 * MIB,
   /** The messages that wait in the memory of a broker for all its connections. Beyond it, each connection may have only `queuedWhenShort`. */
   queuedPerBroker: 2_000_000,
   queuedWhenShort: 100,

@@ -4,7 +4,7 @@ import { mqttLimits } from "../../../base/mqtt/mqtt-limits.js";
 import { isShared } from "../../../base/mqtt/names.js";
 import type { Backlogs } from "./backlogs.js";
 import { bytesOf, type Ledger } from "./ledger.js";
-import type { Flight, Refusal, Scan, StepOf } from "./steps.js";
+import { cutAfterPage, type Flight, type Refusal, type Scan, type StepOf } from "./steps.js";
 import { packetIdOf, type StoredSession } from "./stored-session.js";
 
 type Unbound = Omit<Flight, "serial">;
@@ -50,15 +50,14 @@ export class Deliveries {
     this.fill(session);
   }
 
-  page(session: StoredSession, { scan: serial, found, next }: StepOf<"page">): Refusal | undefined {
-    const scan = [...(session.scans?.values() ?? [])].find((each) => each.serial === serial);
-    const source = scan?.cut[0]?.[0];
-    if (scan === undefined || source === undefined) return undefined;
+  page(session: StoredSession, { filter, scan: serial, source, found, next }: StepOf<"page">): Refusal | undefined {
+    const scan = session.scans?.get(filter);
+    if (scan?.serial !== serial) return undefined;
     if (!hasIdsFor(session, found.length)) return "full";
     const grants = [session.subscriptionOf(scan.filter)?.grant ?? 0];
     const retained = found.map(([retainedName, offset]) => ({ source, offset, grants, retainedName }));
     this.#bind(session, retained);
-    this.#setScan(session, scan.filter, next === undefined ? scan.cut.slice(1) : scan.cut, next ?? "");
+    this.#setScan(session, scan.filter, cutAfterPage(scan.cut, source, next), next ?? "");
     this.fill(session);
     return undefined;
   }

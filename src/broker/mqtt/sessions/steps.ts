@@ -63,6 +63,9 @@ export interface Scan {
   readonly after: string;
 }
 
+export const cutAfterPage = (cut: Cut, source: ReplicaSetId, next: string | undefined): Cut =>
+  cut.slice(cut.findIndex(([id]) => id === source) + (next === undefined ? 1 : 0));
+
 export type Subscribing = readonly [filter: string, grant: Grant, wantsRetained: boolean];
 
 /** The steps that a host asks for. Repeating the unanswered ones in their order does no harm. */
@@ -80,8 +83,8 @@ export type SeatRequest =
   /** The leader replaces the host's cut with its own, which is not earlier. */
   | { readonly kind: "subscribe"; readonly filters: readonly Subscribing[]; readonly cut: Cut }
   | { readonly kind: "unsubscribe"; readonly filters: readonly string[] }
-  /** Binds a page of retained messages. Without `next`, the scan continues with the next source. */
-  | { readonly kind: "page"; readonly scan: number; readonly found: readonly (readonly [name: string, offset: number])[]; readonly next?: string | undefined }
+  /** Binds a page of retained messages. Earlier sources had none. Without `next`, the scan continues with the next source. */
+  | { readonly kind: "page"; readonly filter: string; readonly scan: number; readonly source: ReplicaSetId; readonly found: readonly (readonly [name: string, offset: number])[]; readonly next?: string | undefined }
   /** The serials of flights. */
   | { readonly kind: "acknowledge"; readonly released: readonly number[]; readonly finished: readonly number[]; readonly lost: readonly number[] }
   /** An incoming PUBLISH with QoS 2, and its PUBREL. */

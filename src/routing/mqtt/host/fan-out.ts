@@ -1,0 +1,75 @@
+import type { ReplicaSetId } from "../../../base/ids.js";
+import { FilterTree } from "../../../base/mqtt/filter-tree.js";
+import type { StoredMessage } from "../../../base/mqtt/message.js";
+import type { Grant } from "../../../base/mqtt/subscription.js";
+import type { Cut } from "../../../broker/mqtt/sessions/steps.js";
+import type { Routing } from "../../routing.js";
+import { type FeedReceiver, MessageFeed } from "../feed/message-feed.js";
+
+export interface LiveSubscriber {
+  /** Called once for each message, with the grants of all matching subscriptions. */
+  offer(source: ReplicaSetId, message: StoredMessage, grants: readonly Grant[]): void;
+}
+
+type Subscribers = Map<LiveSubscriber, readonly Grant[]>;
+
+/** Matches each message once against the subscriptions of all connections of this broker. Without subscriptions, it reads nothing. */
+export class FanOut implements FeedReceiver {
+  readonly #routing: Routing;
+  readonly #tree = new FilterTree<Subscribers>();
+  #feed: MessageFeed | undefined;
+  #cutting = 0;
+
+  constructor(routing: Routing) {
+    this.#routing = routing;
+  }
+
+  /** Calls `begin` when the feed has passed every acknowledged message of these filters. Subscriptions that it adds begin at the cut. @throws QuireError */
+  async atCut(filters: readonly string[], begin: (cut: Cut) => void): Promise<void> {
+    if (filters.length === 0) return begin([]);
+    this.#routing.mqtt.stopped.throwIfAborted();
+    this.#feed ??= new MessageFeed(this.#routing, this);
+    const feed = this.#feed;
+    this.#cutting += 1;
+    try {
+      const cut = await this.#routing.mqtt.ranges.cutFor(filters);
+      await feed.reach(cut);
+      begin(feed.at(cut));
+    } finally {
+      this.#cutting -= 1;
+      this.#closeIfUnused();
+    }
+  }
+
+  add(filter: string, subscriber: LiveSubscriber, grant: Grant): void {
+    this.#tree.set(filter, (this.#tree.get(filter) ?? new Map()).set(subscriber, [grant]));
+  }
+
+  remove(filter: string, subscriber: LiveSubscriber): void {
+    const subscribers = this.#tree.get(filter);
+    if (subscribers?.delete(subscriber) && subscribers.size === 0) this.#tree.delete(filter);
+    this.#closeIfUnused();
+  }
+
+  visit(source: ReplicaSetId, message: StoredMessage): number {
+    const matches = this.#tree.match(message.name);
+    const subscribers = matches.length > 1 ? merged(matches) : matches[0];
+    subscribers?.forEach((grants, subscriber) => subscriber.offer(source, message, grants));
+    return subscribers?.size ?? 0;
+  }
+
+  close(): void {
+    this.#feed?.close();
+    this.#feed = undefined;
+  }
+
+  #closeIfUnused(): void {
+    if (this.#cutting === 0 && this.#tree.isEmpty) this.close();
+  }
+}
+
+function merged(matches: readonly Subscribers[]): Subscribers {
+  const all: Subscribers = new Map();
+  for (const subscribers of matches) for (const [subscriber, grants] of subscribers) all.set(subscriber, all.get(subscriber)?.concat(grants) ?? grants);
+  return all;
+}

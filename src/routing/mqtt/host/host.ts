@@ -1,0 +1,97 @@
+import { countdown, ownCall } from "../../../base/call-context.js";
+import type { ReplicaSetId } from "../../../base/ids.js";
+import { bytesOfRecord, recordOfMessage } from "../../../base/mqtt/message-record.js";
+import { mqttLimits } from "../../../base/mqtt/mqtt-limits.js";
+import { MQTT_TOPIC } from "../../../base/topics/coordinator-topic.js";
+import type { Will } from "../../../broker/mqtt/sessions/steps.js";
+import { NameAccess, storedCallerOf } from "../../../security/name-access.js";
+import { ensureInternalTopic } from "../../internal-topics.js";
+import type { Routing } from "../../routing.js";
+import { nameRefusal, preparedHome, sizeRefusal, tooLarge } from "../message-checks.js";
+import { retrying } from "../retrying.js";
+import { type Connected, coordinatorOf, parcelOf } from "../seat-notes.js";
+import type { Session, SessionClient, SessionRequest, Sessions } from "../session-port.js";
+import { CoordinatorLine } from "./coordinator-line.js";
+import { FanOut } from "./fan-out.js";
+import { HostedSession } from "./hosted-session.js";
+import { PublishLanes } from "./publish-lanes.js";
+import type { HostParts } from "./session-parts.js";
+
+/** The sessions whose connections are on this broker. */
+export class Host implements Sessions, HostParts {
+  readonly routing: Routing;
+  readonly fanOut: FanOut;
+  readonly lanes: PublishLanes;
+  readonly memory = { publishingBytes: 0, queued: 0 };
+  readonly #lines = new Map<ReplicaSetId, CoordinatorLine>();
+  #id: string | undefined;
+  #preparing: Promise<void> | undefined;
+
+  constructor(routing: Routing) {
+    this.routing = routing;
+    this.fanOut = new FanOut(routing);
+    this.lanes = new PublishLanes(routing);
+  }
+
+  async open(request: SessionRequest, client: SessionClient): Promise<Session> {
+    const { clientId, cleanStart, expiryMs, inflightMax, call } = request;
+    const access = new NameAccess(call, clientId);
+    await call.turn({ requestsPerSecond: 1 });
+    await this.prepare();
+    const will = await this.#willOf(request, access);
+    const line = this.lineOf(clientId);
+    let state: Connected | undefined;
+    const seated = (seat: number, connected: Connected): HostedSession => {
+      state = connected;
+      return new HostedSession({ host: this, client, access, line, seat }, request, connected);
+    };
+    const session = await line.arrive(
+      { kind: "connect", clientId, user: call.caller.principal ?? "", cleanStart, expiryMs, window: inflightMax, will },
+      // The seat may have cancelled the will of a former connection, and the client is gone.
+      { undo: { kind: "disconnect", sendsWill: true }, signal: call.signal, seated },
+    );
+    try {
+      await session.resume(state as Connected);
+      return session;
+    } catch (thrown) {
+      void session.close({ will: "send" });
+      throw thrown;
+    }
+  }
+
+  /** Creates the coordinators and the default topic at the first use of MQTT. @throws QuireError */
+  prepare(): Promise<void> | undefined {
+    const { routing } = this;
+    if (routing.view.topic(MQTT_TOPIC) !== undefined) return undefined;
+    const call = ownCall(countdown(routing.clock, mqttLimits.requestMs));
+    const create = async (): Promise<void> => {
+      await routing.mqtt.mappings.prepare();
+      await ensureInternalTopic(routing, "create-mqtt-coordinators", call);
+    };
+    this.#preparing ??= retrying(routing, routing.mqtt.stopped, create, ({ retry }) => retry === "never" || call.remainingMs() === 0).finally(() => {
+      this.#preparing = undefined;
+    });
+    return this.#preparing;
+  }
+
+  lineOf(key: string): CoordinatorLine {
+    const { view, random } = this.routing;
+    const partition = coordinatorOf(view, key);
+    this.#id ??= `${view.self}:${random.uuid().slice(-12)}`;
+    const line = this.#lines.get(partition) ?? new CoordinatorLine(this.routing, partition, this.#id);
+    this.#lines.set(partition, line);
+    return line;
+  }
+
+  async #willOf({ will, clientId, call }: SessionRequest, access: NameAccess): Promise<Will | undefined> {
+    if (will === undefined) return undefined;
+    const { name } = will.message;
+    const record = recordOfMessage(will.message, clientId, 0);
+    const bytes = bytesOfRecord(record);
+    if (bytes > mqttLimits.willBytes) throw tooLarge(bytes, mqttLimits.willBytes, "for a will; shorten it");
+    const refusal = nameRefusal(name) ?? sizeRefusal(this.routing, await preparedHome(this.routing, name), bytes);
+    if (refusal !== undefined) throw refusal;
+    await access.require("write", name);
+    return { ...parcelOf(name, record), caller: storedCallerOf(call.caller), delayMs: will.delayMs };
+  }
+}

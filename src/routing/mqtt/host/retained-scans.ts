@@ -1,0 +1,99 @@
+import { QuireError } from "../../../base/errors.js";
+import type { ReplicaSetId } from "../../../base/ids.js";
+import type { StoredMessage } from "../../../base/mqtt/message.js";
+import { type Grant, grantedQos } from "../../../base/mqtt/subscription.js";
+import { type Cut, cutAfterPage, type Scan } from "../../../broker/mqtt/sessions/steps.js";
+import type { RetainedPage } from "../retained-port.js";
+import { expected } from "../retrying.js";
+import { Outgoing } from "./outgoing.js";
+import type { Sender } from "./sender.js";
+import type { SessionParts } from "./session-parts.js";
+
+export interface OwedScan {
+  scan: Scan;
+  readonly grant: Grant;
+  /** Where this broker's feed began for the subscription, which can be before the coordinator's cut. */
+  readonly liveCut: Cut;
+}
+
+const PAGE_MESSAGES = 256;
+
+/** Sends the retained messages of new subscriptions, one page at a time. Live messages wait meanwhile, so that no name goes back to an older value. */
+export class RetainedScans {
+  readonly #session: SessionParts;
+  readonly #sender: Sender;
+  /** By filter. Undefined while there is none. */
+  #owed: Map<string, OwedScan> | undefined;
+
+  constructor(session: SessionParts, sender: Sender) {
+    this.#session = session;
+    this.#sender = sender;
+  }
+
+  /** Replaces an unfinished scan of the same filter. */
+  add(owed: OwedScan): void {
+    if (owed.scan.cut.length === 0 || this.#owed?.set(owed.scan.filter, owed) !== undefined) return;
+    this.#owed = new Map([[owed.scan.filter, owed]]);
+    this.#run(this.#owed).catch((thrown: unknown) => this.#session.end(expected(thrown)));
+  }
+
+  delete(filter: string): void {
+    this.#owed?.delete(filter);
+  }
+
+  async #run(all: ReadonlyMap<string, OwedScan>): Promise<void> {
+    this.#sender.hold();
+    for (let [owed] = all.values(); owed !== undefined; [owed] = all.values()) {
+      await this.#sender.turn();
+      if (this.#session.hasEnded) return;
+      const { source, page } = await this.#nextPage(owed.scan);
+      if (all.get(owed.scan.filter) !== owed || this.#session.hasEnded) continue;
+      if (this.#session.isStored) await this.#bind(owed, source, page);
+      else this.#send(owed, source, page.messages, { ...owed.scan, cut: cutAfterPage(owed.scan.cut, source, page.next), after: page.next ?? "" });
+    }
+    this.#owed = undefined;
+    this.#sender.resume();
+  }
+
+  /** Passes the sources that have no match. */
+  async #nextPage({ filter, cut, after }: Scan): Promise<{ source: ReplicaSetId; page: RetainedPage }> {
+    const { retained, mappings } = this.#session.host.routing.mqtt;
+    // The scan may have begun on a broker with newer mappings.
+    if (cut.some(([id]) => !mappings.sources().some((source) => source.id === id))) await mappings.catchUp();
+    const sources = new Map(mappings.sourcesOf(filter).map((source) => [source.id, source]));
+    for (const [at, [id, before]] of cut.entries()) {
+      const source = sources.get(id);
+      const page = source && (await retained.page({ source, filter, before, after: at === 0 ? after : "", countMax: PAGE_MESSAGES }));
+      if (page !== undefined && (page.messages.length > 0 || page.next !== undefined)) return { source: id, page };
+    }
+    return { source: cut.at(-1)?.[0] as ReplicaSetId, page: { messages: [], next: undefined } };
+  }
+
+  /** The progress is committed first, so the next connection repeats no message with QoS 0 and misses no other. */
+  #bind(owed: OwedScan, source: ReplicaSetId, { messages, next }: RetainedPage): Promise<void> {
+    const { line, seat } = this.#session;
+    const needsId = ({ qos }: StoredMessage): boolean => qos > 0 && grantedQos(owed.grant) > 0;
+    const liveFrom = owed.liveCut.find(([id]) => id === source)?.[1] ?? Number.POSITIVE_INFINITY;
+    const found = messages.filter(needsId).map(({ name, offset }) => [name, offset] as const);
+    const rest = messages.filter((message) => !needsId(message) && (message.qos > 0 || message.offset < liveFrom));
+    // The last step of a scan releases the backlog, which must follow the messages that the host sends.
+    const isLastWithRest = next === undefined && rest.length > 0;
+    const request = { kind: "page", filter: owed.scan.filter, scan: owed.scan.serial, source, found, next: isLastWithRest ? messages.at(-1)?.name : next } as const;
+    this.#sender.page = messages;
+    return new Promise((resolve, reject) => {
+      line.ask(seat, request, (scan) => {
+        this.#sender.page = undefined;
+        if (scan instanceof QuireError) reject(scan);
+        else resolve(this.#send(owed, source, rest, scan));
+      });
+    });
+  }
+
+  #send(owed: OwedScan, source: ReplicaSetId, messages: readonly StoredMessage[], rest: Scan | null): void {
+    const { filter } = owed.scan;
+    if (this.#owed?.get(filter) !== owed) return;
+    for (const message of messages) this.#sender.add(Object.assign(new Outgoing(source, message.offset, [owed.grant]), { message, isRetained: true }));
+    if (rest === null || rest.cut.length === 0) this.delete(filter);
+    else owed.scan = rest;
+  }
+}

@@ -1,0 +1,53 @@
+/** The values on the line between a host and a coordinator. Its greeting is the host's id. */
+import { partitionOfKey } from "../../base/algorithms/murmur2.js";
+import type { ReplicaSetId } from "../../base/ids.js";
+import type { MessageRecord } from "../../base/mqtt/message-record.js";
+import type { Grant } from "../../base/mqtt/subscription.js";
+import { MQTT_PARTITIONS, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
+import type { SeatEnd } from "../../broker/mqtt/sessions/ledger.js";
+import type { Flight, Loan, Parcel, Scan, SeatRequest } from "../../broker/mqtt/sessions/steps.js";
+import type { ClusterView, PartitionInfo } from "../../cluster/view.js";
+import { encodeRecords } from "../encode-batch.js";
+import type { Outcome } from "../peer-outcome.js";
+
+export const SEATS_LINE = "seats";
+
+export type HostNote = readonly [id: number, seat: number, request: SeatRequest];
+
+export type Given = readonly (Flight | Loan)[];
+
+export type CoordinatorNote =
+  /** The first note: all seats of the host, with all their flights or loans. The host then repeats its unanswered requests. */
+  | readonly ["welcome", seats: readonly (readonly [seat: number, given: Given])[]]
+  | readonly ["answer", id: number, outcome: Outcome]
+  | readonly ["given", seat: number, given: Given]
+  /** The seat has ended, or is about to be taken over. */
+  | readonly ["end", seat: number, why: SeatEnd];
+
+export interface Connected {
+  readonly session: number;
+  readonly epoch: number;
+  readonly isPresent: boolean;
+  readonly repeatsThrough: number;
+  readonly grants: readonly (readonly [filter: string, grant: Grant])[];
+  readonly flights: readonly Flight[];
+  readonly scans: readonly Scan[];
+}
+
+/** Other requests are answered with null. */
+export interface Answers {
+  readonly connect: Connected;
+  readonly subscribe: { readonly refused: readonly string[]; readonly scans: readonly Scan[] };
+  readonly page: Scan | null;
+  /** Whether the id was known. */
+  readonly release: boolean;
+  readonly join: readonly Loan[];
+}
+
+export type AnswerTo<Request extends SeatRequest> = Request["kind"] extends keyof Answers ? Answers[Request["kind"]] : null;
+
+/** Returns the partition that coordinates a client id or a shared filter. `$mqtt` must exist. */
+export const coordinatorOf = (view: ClusterView, key: string): ReplicaSetId =>
+  (view.partition({ topic: MQTT_TOPIC, partition: partitionOfKey(Buffer.from(key), MQTT_PARTITIONS) }) as PartitionInfo).replicaSetId;
+
+export const parcelOf = (name: string, record: MessageRecord): Parcel => ({ name, record: encodeRecords([record], 0).body.toString("base64") });
