@@ -3,9 +3,9 @@ import { copiesModule } from "./copies/state/copies-module.js";
 import { groupOffsetsModule } from "./group-offsets/group-offsets-module.js";
 import { kafkaGroupsModule } from "./kafka-groups/kafka-groups-module.js";
 import { retainedModule } from "./mqtt/retained/retained-module.js";
+import { mqttSessionsModule } from "./mqtt/sessions/mqtt-sessions-module.js";
 import type { PartitionModule } from "./partition/partition-module.js";
 import { producersModule } from "./producers/producers-module.js";
-import { mqttSessionsModule } from "./mqtt/sessions/mqtt-sessions-module.js";
 import { queuesModule } from "./queues/queues-module.js";
 import { transactionModules } from "./transactions/transaction-modules.js";
 

@@ -121,6 +121,6 @@ export function createRouting(
   };
   const producerIds = new ProducerIds(routing);
   const amqp = createAmqpRouting(routing, producerIds);
-  const mqtt = broker.mqttBroker && new MqttRouting(routing);
+  const mqtt = broker.mqttBroker && new MqttRouting(routing, producerIds);
   return routing;
 }

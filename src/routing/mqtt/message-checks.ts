@@ -28,7 +28,9 @@ export function nameRefusal(name: string): QuireError | undefined {
 }
 
 export const tooLarge = (bytes: number, limit: number, remedy: string): QuireError =>
-  new QuireError("RECORD_TOO_LARGE", `the message takes ${bytes} bytes with its name and properties; the limit is ${limit} ${remedy}`, { details: { bytes, limit } });
+  new QuireError("RECORD_TOO_LARGE", `the message takes ${bytes} bytes with its name and properties; the limit is ${limit} ${remedy}`, {
+    details: { bytes, limit },
+  });
 
 export function sizeRefusal({ view, writer }: Routing, { topic }: Source, bytes: number): QuireError | undefined {
   const { recordBytesMax, batchBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, topic);

@@ -1,6 +1,11 @@
 import { setMaxListeners } from "node:events";
+import type { ProducerIds } from "../producer-ids.js";
 import type { Routing } from "../routing.js";
+import { Coordinators } from "./coordinator/coordinators.js";
 import { DroppedMessages } from "./dropped-messages.js";
+import { MessageCache } from "./feed/message-cache.js";
+import { SourceRanges } from "./feed/source-ranges.js";
+import { Host } from "./host/host.js";
 import type { LeaderCalls } from "./leader-calls-port.js";
 import { LocalMappings } from "./mappings/local-mappings.js";
 import type { Mappings } from "./mappings-port.js";
@@ -15,15 +20,25 @@ export class MqttRouting {
   readonly dropped: DroppedMessages;
   readonly mappings: Mappings;
   readonly retained: Retained;
+  readonly ranges: SourceRanges;
+  readonly cache: MessageCache;
+  readonly coordinators: Coordinators;
+  readonly sessions: Host;
+  readonly producerIds: ProducerIds;
   readonly #stopping = new AbortController();
 
-  constructor(routing: Routing) {
+  constructor(routing: Routing, producerIds: ProducerIds) {
     setMaxListeners(0, this.stopped);
     this.lines = new Lines(routing);
     this.calls = new LineCalls(routing, this.lines, this.stopped);
     this.dropped = new DroppedMessages(routing);
     this.mappings = new LocalMappings(routing);
     this.retained = new Retained(routing, { mappings: this.mappings, calls: this.calls, dropped: this.dropped.count });
+    this.ranges = new SourceRanges(routing, this.calls);
+    this.cache = new MessageCache(routing);
+    this.coordinators = new Coordinators(routing, this.lines, this.calls);
+    this.sessions = new Host(routing);
+    this.producerIds = producerIds;
   }
 
   get stopped(): AbortSignal {
@@ -33,6 +48,8 @@ export class MqttRouting {
   close(): void {
     this.#stopping.abort(brokerStops());
     this.retained.close();
+    this.coordinators.close();
+    this.sessions.fanOut.close();
     this.lines.close();
   }
 }

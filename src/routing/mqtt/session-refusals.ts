@@ -3,7 +3,8 @@ import { mqttLimits } from "../../base/mqtt/mqtt-limits.js";
 import type { SeatEnd } from "../../broker/mqtt/sessions/ledger.js";
 
 export function seatEnded(why: SeatEnd): QuireError {
-  if (why === "taken over") return new QuireError("MEMBER_FENCED", "another connection with this client id has taken over the session; give each client its own id");
+  if (why === "taken over")
+    return new QuireError("MEMBER_FENCED", "another connection with this client id has taken over the session; give each client its own id");
   if (why === "deleted") return new QuireError("CANCELLED", "an administrator has deleted the session");
   return new QuireError("LEADER_UNKNOWN", "this broker has lost touch with the coordinator of the session; connect again, if possible to another broker");
 }

@@ -107,7 +107,8 @@ export class Backlogs {
 
   trim({ source, before }: StepOf<"trim">): void {
     if (before === undefined) this.positions.delete(source);
-    for (const track of this.tracks) if (track.source === source) this.#discard(track, track.offsets.ordinalOf(before ?? Number.POSITIVE_INFINITY), "retention");
+    for (const track of this.tracks)
+      if (track.source === source) this.#discard(track, track.offsets.ordinalOf(before ?? Number.POSITIVE_INFINITY), "retention");
   }
 
   /** Removes the offsets that all subscriptions have taken, and applies the limit. It runs after each step, so the order within a step does not matter. */

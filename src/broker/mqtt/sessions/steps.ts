@@ -84,7 +84,14 @@ export type SeatRequest =
   | { readonly kind: "subscribe"; readonly filters: readonly Subscribing[]; readonly cut: Cut }
   | { readonly kind: "unsubscribe"; readonly filters: readonly string[] }
   /** Binds a page of retained messages. Earlier sources had none. Without `next`, the scan continues with the next source. */
-  | { readonly kind: "page"; readonly filter: string; readonly scan: number; readonly source: ReplicaSetId; readonly found: readonly (readonly [name: string, offset: number])[]; readonly next?: string | undefined }
+  | {
+      readonly kind: "page";
+      readonly filter: string;
+      readonly scan: number;
+      readonly source: ReplicaSetId;
+      readonly found: readonly (readonly [name: string, offset: number])[];
+      readonly next?: string | undefined;
+    }
   /** The serials of flights. */
   | { readonly kind: "acknowledge"; readonly released: readonly number[]; readonly finished: readonly number[]; readonly lost: readonly number[] }
   /** An incoming PUBLISH with QoS 2, and its PUBREL. */

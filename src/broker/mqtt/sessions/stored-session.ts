@@ -84,4 +84,3 @@ export class StoredSession implements Subscriber {
     return this.subscriptions.find(({ list }) => list.filter === filter);
   }
 }
-

@@ -24,7 +24,7 @@ export class Coordinator implements RequestParts {
   readonly matcher: Matcher;
   readonly shipper: Shipper;
   readonly #ending = new AbortController();
-  readonly signal = this.#ending.signal;
+  readonly signal: AbortSignal = this.#ending.signal;
   readonly #housekeeping: Housekeeping;
   readonly #timer: Timer;
   readonly #unwatch: () => void;

@@ -1,4 +1,3 @@
-import { coordinatorFull, seatEnded } from "../session-refusals.js";
 import { QuireError } from "../../../base/errors.js";
 import { isShared } from "../../../base/mqtt/names.js";
 import { abortable } from "../../../base/waiting.js";
@@ -8,6 +7,7 @@ import { toOutcome } from "../../peer-outcome.js";
 import type { Line, LineEvents } from "../pipes/pipe.js";
 import { expected } from "../retrying.js";
 import type { Answers, CoordinatorNote, HostNote } from "../seat-notes.js";
+import { coordinatorFull, seatEnded } from "../session-refusals.js";
 import type { Hosts } from "./hosts.js";
 import type { Leadership } from "./leadership.js";
 import type { Matcher } from "./matcher.js";
@@ -113,7 +113,8 @@ export class HostRequests implements LineEvents {
     if (session === undefined) return errorOf("no seat", step);
     if (step.kind === "connect") return connected(session);
     if (step.kind === "page") return session.scans?.get(step.filter) ?? null;
-    if (step.kind === "receive") return session.received?.has(step.packetId) ? null : new QuireError("CONFLICT", "the topic of a message has changed; send it again");
+    if (step.kind === "receive")
+      return session.received?.has(step.packetId) ? null : new QuireError("CONFLICT", "the topic of a message has changed; send it again");
     const [filters, granted] = [step.filters.map(([filter]) => filter), new Map(session.grants)];
     return { refused: filters.filter((filter) => !granted.has(filter)), scans: filters.flatMap((filter) => session.scans?.get(filter) ?? []) };
   }
@@ -131,7 +132,11 @@ function connected({ serial, connection, grants, flights, scans }: StoredSession
 }
 
 function errorOf(refusal: Refusal, { kind }: SeatStep): QuireError {
-  if (refusal === "other user") return new QuireError("PERMISSION_DENIED", "the session of this client id belongs to another user; use another id, or let an administrator delete the session");
+  if (refusal === "other user")
+    return new QuireError(
+      "PERMISSION_DENIED",
+      "the session of this client id belongs to another user; use another id, or let an administrator delete the session",
+    );
   if (refusal !== "full") return seatEnded("taken over");
   if (kind === "connect" || kind === "join") return coordinatorFull();
   return new QuireError("THROTTLED", "too many messages of this session's coordinator wait for their topics or for acknowledgements; connect again");

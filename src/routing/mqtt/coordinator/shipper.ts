@@ -1,4 +1,3 @@
-import { preparedHome } from "../message-checks.js";
 import { WRITER_OWNER } from "../../../base/access/producer-owner.js";
 import { Fifo } from "../../../base/algorithms/fifo.js";
 import { countdown, ownCall } from "../../../base/call-context.js";
@@ -13,6 +12,7 @@ import { mayPublishAs, type StoredCaller } from "../../../security/name-access.j
 import { append, type PlainRecord } from "../../append.js";
 import { encodeRecords, sizeLimitsFor } from "../../encode-batch.js";
 import { newestPartitionAt } from "../feed/source-ranges.js";
+import { preparedHome } from "../message-checks.js";
 import { expected, retrying } from "../retrying.js";
 import type { Leadership } from "./leadership.js";
 

@@ -1,8 +1,8 @@
-import { abortable } from "../../../base/waiting.js";
 import { Fifo } from "../../../base/algorithms/fifo.js";
 import { KIB, MIB } from "../../../base/limits.js";
 import type { Timer } from "../../../base/ports.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
+import { abortable } from "../../../base/waiting.js";
 import type { CoordinatorState } from "../../../broker/mqtt/sessions/coordinator-state.js";
 import type { Refusal, Step } from "../../../broker/mqtt/sessions/steps.js";
 import type { ServedPartition } from "../../../broker/partition/served-partitions.js";

@@ -1,8 +1,8 @@
-import { Slots } from "../../../base/algorithms/slots.js";
-import { QuireError } from "../../../base/errors.js";
 import { Fifo } from "../../../base/algorithms/fifo.js";
 import { InFlightMap } from "../../../base/algorithms/in-flight-map.js";
+import { Slots } from "../../../base/algorithms/slots.js";
 import { countdown, ownCall } from "../../../base/call-context.js";
+import { QuireError } from "../../../base/errors.js";
 import { type ReplicaSetId, offset as toOffset } from "../../../base/ids.js";
 import { KIB } from "../../../base/limits.js";
 import type { StoredMessage } from "../../../base/mqtt/message.js";
@@ -59,7 +59,14 @@ export class MessageCache {
 
   /** Waits as long as the source has no leader. Returns undefined if the record is gone. @throws QuireError when the broker stops */
   load(place: Place): Promise<StoredMessage | undefined> {
-    const read = (): Promise<StoredMessage | undefined> => this.#reads.run(async () => this.find(place) ?? (await this.#read(place)));
+    const read = async (): Promise<StoredMessage | undefined> => {
+      await this.#reads.acquire();
+      try {
+        return this.find(place) ?? (await this.#read(place));
+      } finally {
+        this.#reads.release();
+      }
+    };
     return shared(this.#loading, `${place.source}/${place.offset}`, () => retrying(this.#routing, this.#routing.mqtt.stopped, read));
   }
 
@@ -95,7 +102,10 @@ export class MessageCache {
     let [bytes, pausedAt] = [recordCount * MESSAGE_BYTES, 0];
     try {
       // A slice would keep the whole read in memory.
-      const plain = batch.compression === Compression.none ? Buffer.from(body) : await mqttBroker.records.uncompress({ baseOffset, batch: batch as RecordBatchHeader, body });
+      const plain =
+        batch.compression === Compression.none
+          ? Buffer.from(body)
+          : await mqttBroker.records.uncompress({ baseOffset, batch: batch as RecordBatchHeader, body });
       bytes += plain.length;
       for (let cursor = new RecordsCursor(plain), work = 0; messages.length < recordCount && cursor.nextWithin(recordBytesMax); ) {
         const record = { key: cursor.key, value: cursor.value, headers: cursor.headers(), timestampMs: baseTimestampMs + cursor.timestampDeltaMs };

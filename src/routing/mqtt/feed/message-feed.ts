@@ -56,7 +56,9 @@ export class MessageFeed {
         else reject(error);
       };
       const { requestMs } = mqttLimits;
-      const timer = this.#routing.clock.after(requestMs, () => done(new QuireError("DEADLINE", `the newest messages were not read within ${requestMs} ms; try again`)));
+      const timer = this.#routing.clock.after(requestMs, () =>
+        done(new QuireError("DEADLINE", `the newest messages were not read within ${requestMs} ms; try again`)),
+      );
       this.#waiters.set(done, cut);
     });
   }

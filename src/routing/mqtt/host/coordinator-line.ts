@@ -1,9 +1,9 @@
-import { onAbort } from "../../../base/on-abort.js";
 import { InFlightMap } from "../../../base/algorithms/in-flight-map.js";
 import { unreachable } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import { mqttLimits } from "../../../base/mqtt/mqtt-limits.js";
+import { onAbort } from "../../../base/on-abort.js";
 import type { Timer } from "../../../base/ports.js";
 import type { SeatRequest } from "../../../broker/mqtt/sessions/steps.js";
 import { fromOutcome } from "../../peer-outcome.js";

@@ -118,7 +118,10 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
     this.#sender?.close(this.#endReason?.reason === "BUFFER_FULL" ? "slow_subscriber" : "session_ended");
     const leaving = this.#subscriptions?.close(this.#outlivesConnection && expiryMs !== 0);
     await this.#publisher?.settled();
-    const last = will === "postpone" ? line.request(seat, { kind: "unsubscribe", filters: [] }) : line.request(seat, { kind: "disconnect", sendsWill: will === "send", expiryMs });
+    const last =
+      will === "postpone"
+        ? line.request(seat, { kind: "unsubscribe", filters: [] })
+        : line.request(seat, { kind: "disconnect", sendsWill: will === "send", expiryMs });
     await Promise.all([last.catch(expected), leaving]);
   }
 

@@ -78,7 +78,14 @@ export class RetainedScans {
     const rest = messages.filter((message) => !needsId(message) && (message.qos > 0 || message.offset < liveFrom));
     // The last step of a scan releases the backlog, which must follow the messages that the host sends.
     const isLastWithRest = next === undefined && rest.length > 0;
-    const request = { kind: "page", filter: owed.scan.filter, scan: owed.scan.serial, source, found, next: isLastWithRest ? messages.at(-1)?.name : next } as const;
+    const request = {
+      kind: "page",
+      filter: owed.scan.filter,
+      scan: owed.scan.serial,
+      source,
+      found,
+      next: isLastWithRest ? messages.at(-1)?.name : next,
+    } as const;
     this.#sender.page = messages;
     return new Promise((resolve, reject) => {
       line.ask(seat, request, (scan) => {

@@ -18,6 +18,8 @@ import type { SessionParts } from "./session-parts.js";
 /** Sends the messages for one client in their order, as fast as its socket, its window and its quota allow. */
 export class Sender implements LiveSubscriber {
   readonly window: PacketWindow;
+  /** The retained messages whose flights are about to arrive. */
+  page: readonly StoredMessage[] | undefined;
   readonly #session: SessionParts;
   /** A function is called when its turn comes. */
   readonly #queue = new Fifo<Outgoing | (() => void)>();
@@ -59,9 +61,6 @@ export class Sender implements LiveSubscriber {
       this.add(outgoing);
     }
   }
-
-  /** The retained messages whose flights are about to arrive. */
-  page: readonly StoredMessage[] | undefined;
 
   /** The caller bounds these messages. */
   add(next: Outgoing | (() => void)): void {
@@ -176,7 +175,9 @@ export class Sender implements LiveSubscriber {
     if (qos !== undefined) host.routing.mqtt.dropped.count("slow_subscriber", 1, { clientId });
     if (qos === undefined || qos === 0) return;
     const remedy = "read faster, or use a lasting session, whose backlog stays on disk";
-    this.#session.end(new QuireError("BUFFER_FULL", `${limit} messages wait for this client, which is the limit (mqtt.queuedMax); ${remedy}`, { details: { limit } }));
+    this.#session.end(
+      new QuireError("BUFFER_FULL", `${limit} messages wait for this client, which is the limit (mqtt.queuedMax); ${remedy}`, { details: { limit } }),
+    );
   }
 
   #load(outgoing: Outgoing): void {

@@ -143,5 +143,7 @@ export class Subscriptions {
 
 function tooManySubscriptions(): QuireError {
   const { subscriptionsPerSession: limit, filterCharsPerSession } = mqttLimits;
-  return new QuireError("QUOTA_EXCEEDED", `a session may have ${limit} subscriptions with ${filterCharsPerSession} characters in all; use wildcards`, { details: { limit } });
+  return new QuireError("QUOTA_EXCEEDED", `a session may have ${limit} subscriptions with ${filterCharsPerSession} characters in all; use wildcards`, {
+    details: { limit },
+  });
 }
