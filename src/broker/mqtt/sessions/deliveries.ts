@@ -32,7 +32,7 @@ export class Deliveries {
       else if (isShared(filter)) session.shares = (session.shares ?? new Map()).set(filter, { grant, adopted: 0 });
       else session.subscriptions = session.subscriptions.concat(this.#backlogs.subscribe(session, filter, grant));
       if (known === undefined) ledger.counts.bytes += bytesOf(filter);
-      if (wantsRetained) this.#setScan(session, filter, cut, "");
+      if (wantsRetained && !isShared(filter)) this.#setScan(session, filter, cut, "");
     }
   }
 
