@@ -68,7 +68,7 @@ export interface Session {
   publish(message: Message, packetId: number, done: (refusal?: QuireError) => void): void;
   /** Ask after each `publish`. While the promise is pending, pass on no further message. It never rejects. */
   backlog(): Promise<void> | undefined;
-  /** Handles PUBREL. Send PUBCOMP in `done`. */
+  /** Handles PUBREL. Send PUBCOMP in `done`. A stored session reports every id as known. */
   release(packetId: number, done: (wasKnown: boolean) => void): void;
   /** `refusal` is a PUBREC with a reason code of 0x80 or more. Returns false if no delivery waits for this packet. */
   acknowledge(packet: "puback" | "pubrec" | "refusal" | "pubcomp", packetId: number): boolean;

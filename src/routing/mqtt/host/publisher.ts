@@ -163,10 +163,11 @@ export class Publisher implements LaneWriter {
     const { isStored, line, seat } = this.#session;
     if (!isStored) return done(this.#receivedIds?.delete(packetId) ?? false);
     this.#occupy(packetId);
-    line.ask(seat, { kind: "release", packetId }, (wasKnown) => {
+    line.ask(seat, { kind: "release", packetId }, (outcome) => {
       this.#busyIds?.delete(packetId);
-      if (wasKnown instanceof QuireError) this.#fail(wasKnown);
-      else done(wasKnown);
+      // After a failover, the id may be unknown because the first attempt has released it. Clients take 0x92 for a failure, and would publish again.
+      if (outcome instanceof QuireError) this.#fail(outcome);
+      else done(true);
       this.#run();
     });
   }
