@@ -85,7 +85,7 @@ claim("a failed login and a denial are in the audit log, without a secret", asyn
   await scene.withdrawRules();
   await scene.attempt(credentials, (client) => client.write("a"));
   for (const operation of ["read", "write"] as const) {
-    const name = objects?.permissionOf(operation, scene.topic).name ?? scene.topic;
+    const name = objects?.permissionOf(operation, scene.topic)?.name ?? scene.topic;
     await until(() => auditedIn(scene, { event: "denied", user, operation, name }) > 0);
   }
   const log = JSON.stringify(cluster.audited(scene.nodeId));
@@ -116,8 +116,13 @@ claim("a withdrawn rule stops the writes of an open connection, and a read in pr
 
   await scene.withdrawRules();
   assert.equal(await outcomeOf(writer.write("denied")), "denied");
-  await (await scene.connect(scene.bystander.credentials)).write("secret");
-  assert.equal(await waiting, "denied");
+  const other = await scene.connect(scene.bystander.credentials);
+  const witness = subscription.finish && (await other.subscribe());
+  await other.write("secret");
+  // A broker passes a message to all its MQTT subscribers at once.
+  await witness?.next();
+  await subscription.finish?.();
+  assert.equal(await waiting, witness === undefined ? "denied" : "closed");
   assert.deepEqual(await scene.stored(), ["before", "secret"]);
 });
 
@@ -192,6 +197,7 @@ claim("a client that never reads holds up nobody, and only a part of what it ask
   // From now on, the client can get only the records that the broker has already tried to send.
   await scene.withdrawRules();
   proxy.restore();
+  await greedy.finish?.();
   const waited = await countRecords(greedy, GREED);
   assert.ok(waited > 0 && waited <= WAITING_MAX, `${waited} of ${GREED} MiB have waited for the client`);
 });

@@ -1,5 +1,6 @@
 /** What the contract suite needs from a protocol. A driver is a minimal client: it neither retries a refusal nor connects again. */
 import type { Permission } from "../../../src/base/access/access.js";
+import type { Quire } from "../../../src/client/index.js";
 import type { ProtocolName } from "../../../src/config/listeners.js";
 
 export interface Driver {
@@ -16,9 +17,9 @@ export interface Driver {
 
 export interface ProtocolObjects {
   /** Returns the object on which a user needs the operation, in place of the topic. */
-  permissionOf(operation: "describe" | "write" | "read", topic: string): Pick<Permission, "resource" | "name">;
+  permissionOf(operation: "describe" | "write" | "read", topic: string): Pick<Permission, "resource" | "name"> | undefined;
   /** Creates them with the administrator's certificate. */
-  create(options: Omit<ConnectOptions, "credentials"> & { readonly certificate: Certificate }): Promise<void>;
+  create(options: Omit<ConnectOptions, "credentials"> & { readonly certificate: Certificate; readonly admin: Quire }): Promise<void>;
 }
 
 export interface Certificate {
@@ -54,6 +55,8 @@ export interface Client {
 export interface Subscription {
   /** Waits for the value of the next record. */
   next(): Promise<string>;
+  /** Only in MQTT, where the broker cannot end a subscription, and skips denied records. Closes the connection behind the records that were sent. */
+  finish?(): Promise<void>;
 }
 
 /** `closed` means that the connection has ended without an answer. */

@@ -2,5 +2,6 @@ import { amqpDriver } from "./amqp-driver.js";
 import type { Driver } from "./driver.js";
 import { grpcAnyBrokerDriver, grpcCallsDriver, grpcLeaderDriver } from "./grpc-drivers.js";
 import { kafkaDriver } from "./kafka-driver.js";
+import { mqttDriver } from "./mqtt-driver.js";
 
-export const drivers: readonly Driver[] = [grpcCallsDriver, grpcLeaderDriver, grpcAnyBrokerDriver, kafkaDriver, amqpDriver];
+export const drivers: readonly Driver[] = [grpcCallsDriver, grpcLeaderDriver, grpcAnyBrokerDriver, kafkaDriver, amqpDriver, mqttDriver];

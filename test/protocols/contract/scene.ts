@@ -54,7 +54,7 @@ export class Scene implements AsyncDisposable {
     // The topic comes last, because a broker that serves it has then applied all the rest.
     scene.nodeId = await scene.#createTopic(options.through);
     scene.#address = await cluster.addressOf(scene.nodeId, driver.protocol);
-    await driver.objects?.create({ address: scene.#address, ca: cluster.ca, certificate: cluster.adminCertificate, topic: scene.topic });
+    await driver.objects?.create({ address: scene.#address, ca: cluster.ca, certificate: cluster.adminCertificate, admin: cluster.admin, topic: scene.topic });
     await scene.untilSubscribing(scene.bystander, "done");
     return scene;
   }

@@ -50,6 +50,7 @@ export class PacketReader {
       );
     }
     const fields = this.#takeFields();
+    // A few remaining bytes must not keep a large buffer in memory.
     if (this.bufferedBytes === 0) this.clear();
     else if (fields === undefined ? this.#at > 0 : 2 * this.packetBytes > this.#buffer.length) this.#use(ownCopy(this.#buffer.subarray(this.#at, this.#end)));
     if (fields === undefined) return undefined;

@@ -140,9 +140,11 @@ export class Input implements Receiver, TurnTaker {
   }
 
   #reserve(): boolean {
-    const { unframedBytes } = this.#transport;
-    const bytes = unframedBytes > SMALL_REQUEST_BYTES ? messageBytesMax(this.#edge) : this.#reader.packetBytes;
-    if (bytes <= SMALL_REQUEST_BYTES) return true;
+    const { unframedBytes, isWebSocket } = this.#transport;
+    const { packetBytes } = this.#reader;
+    if (Math.max(packetBytes, unframedBytes) <= SMALL_REQUEST_BYTES) return true;
+    // `ws` does not tell the size of the message that it collects.
+    const bytes = isWebSocket ? messageBytesMax(this.#edge) : packetBytes;
     this.#checkStranger(bytes);
     // A large packet begins only when it can be handled at once, so it holds its memory briefly.
     if (!this.#handler.isWaiting) this.#reservation ??= new Reservation(this.#edge.budget, bytes, () => this.wake());

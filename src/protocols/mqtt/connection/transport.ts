@@ -49,6 +49,10 @@ export class Transport {
     socket.on("end", ended).on("close", ended).resume();
   }
 
+  get isWebSocket(): boolean {
+    return this.#webSocket !== undefined;
+  }
+
   get isPaused(): boolean {
     return this.#isPaused;
   }

@@ -83,7 +83,7 @@ export class ListenerScene {
     });
     this.listener = mqttListener({
       ...{ sockets: this.sockets, settings: { ...SETTINGS, ...settings }, hosts: [], random: { uuid: () => "1-2", below: () => 0 } },
-      port: { name: "mqtt", title: "MQTT", featureLevel: 9, listen: listen ?? ADDRESS, advertise: "" },
+      port: { name: "mqtt", title: "MQTT", featureLevel: 9, listen: listen ?? ADDRESS, advertise: "", fleet: { connectionsMax: 10_000, anonymousUser: "" } },
       clock: listen === undefined ? this.net.server.process.clock : systemClock,
       sessions: { open: (request, client) => this.#open({ request, client }) },
     });
