@@ -14,7 +14,7 @@ export type {
 } from "../base/connections/connection-description.js";
 export { QuireError, type Reason } from "../base/errors.js";
 export type { Filter } from "../base/filters/filter.js";
-export type { Mapping as MqttMapping, MappingTable as MqttMappings } from "../base/mqtt/mapping.js";
+export type { ChangedMappings as ChangedMqttMappings, Mapping as MqttMapping, MappingTable as MqttMappings } from "../base/mqtt/mapping.js";
 export type { AcksName, CompressionName } from "../base/records/record-batch.js";
 export type { AmqpAdmin, AmqpPageOptions, ImportDefinitionsOptions, ListAmqpOptions } from "./admin/amqp.js";
 export type { AmqpDeclarations, AmqpNames, AmqpObjects, AmqpQueueStorage } from "./admin/amqp-description.js";

@@ -1,3 +1,4 @@
+import { FormerExpiry } from "../routing/mqtt/mappings/former-expiry.js";
 import { countdown, ownCall } from "../base/call-context.js";
 import { hasListeners } from "../base/cluster/listener-addresses.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
@@ -167,6 +168,7 @@ function createExpiryJobs(context: BrokerContext, parts: BackgroundJobsParts): r
       logger,
       expireMs: config.groups.expireMs,
     }),
+    new FormerExpiry(parts.routing),
     new ProducerNameExpiry({
       sections: () => metadata.state.sections,
       uses: controlPlane.producerUses,

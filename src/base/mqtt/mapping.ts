@@ -21,6 +21,11 @@ export interface MappingTable {
   readonly defaultPartitions: number;
 }
 
+export interface ChangedMappings extends MappingTable {
+  /** Whether retained messages may still be in their former topics, which must not be deleted yet. Setting the same mappings again waits once more. */
+  readonly isMovingRetained: boolean;
+}
+
 export const mappingLimits = {
   mappings: 100,
   filterBytes: 256,

@@ -1,7 +1,7 @@
 /** The commands that show and change the mappings of MQTT names. */
 import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../base/mqtt/mapping.js";
 import { printable } from "../../base/text/fit-text.js";
-import type { MqttAdmin, MqttMappings } from "../../client/index.js";
+import type { ChangedMqttMappings, MqttAdmin, MqttMappings } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { type ConnectionArgs, connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
@@ -10,7 +10,7 @@ import { print, printJson, table } from "../output/print.js";
 const common = { ...jsonOption, ...connectionOptions };
 const filter = { type: "string", demandOption: true, describe: "MQTT topic filter, with + and # as wildcards" } as const;
 
-const MOVED = `The affected names have moved, and their retained messages follow.
+const MOVED = `The affected names have moved.
 Earlier records stay where they are, so subscribers may get them after newer ones.
 Services that write to these names must use the new topic within ${mappingLimits.overlapMs / 60_000} minutes.`;
 
@@ -23,10 +23,12 @@ const mappingsTable = ({ mappings, defaultPartitions }: MqttMappings): string =>
     ],
   );
 
-async function change(args: ConnectionArgs & { readonly json: boolean }, run: (mqtt: MqttAdmin) => Promise<MqttMappings>): Promise<void> {
+async function change(args: ConnectionArgs & { readonly json: boolean }, run: (mqtt: MqttAdmin) => Promise<ChangedMqttMappings>): Promise<void> {
   const { before, after } = await withQuire(args, async (quire) => ({ before: await quire.mqtt().mappings(), after: await run(quire.mqtt()) }));
   if (args.json) return printJson(after);
   print(`${mappingsTable(after)}\n\n${after.version === before.version ? "Nothing has changed." : MOVED}`);
+  if (after.isMovingRetained) print("Retained messages are still moving. Do not delete their former topic yet.");
+  else if (after.version !== before.version) print("Retained messages are in their new topics.");
 }
 
 export const mqttMappingsCommand = command({

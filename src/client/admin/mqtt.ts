@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import type { MappingTable } from "../../base/mqtt/mapping.js";
+import type { ChangedMappings, MappingTable } from "../../base/mqtt/mapping.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { mqttService } from "../../wire/services.js";
@@ -48,30 +48,32 @@ export class MqttAdmin {
   }
 
   /** Adds a mapping, or replaces that of the filter. Earlier records stay in their topic. @throws QuireError TOPIC_NOT_FOUND, INVALID_FIELD */
-  async map(filter: string, topic: string, options: MqttMapOptions = {}): Promise<MappingTable> {
+  async map(filter: string, topic: string, options: MqttMapOptions = {}): Promise<ChangedMappings> {
     checkNames("map", options, ["position", "partitions", ...LIMIT_NAMES]);
     const mapping = checkMapping({ filter, topic, partitions: options.partitions });
     return await this.#edit((mappings) => withMapping(mappings, mapping, options.position), options);
   }
 
   /** Removes the mapping of exactly this filter. Its topic stays. @throws QuireError INVALID_FIELD if there is none */
-  unmap(filter: string, callLimits: CallLimits = {}): Promise<MappingTable> {
+  unmap(filter: string, callLimits: CallLimits = {}): Promise<ChangedMappings> {
     // An earlier attempt may have succeeded without an answer.
     return this.#edit((mappings, attempt) => withoutMapping(mappings, filter, { mustExist: attempt === 1 }), callLimits);
   }
 
   /** Replaces all mappings. @throws QuireError PRECONDITION_FAILED if they have changed since `version`; TOPIC_NOT_FOUND, INVALID_FIELD */
-  async setMappings(table: MqttMappingsRequest, callLimits: CallLimits = {}): Promise<MappingTable> {
-    checkNames("setMappings", table, ["version", "mappings", "defaultPartitions"]);
+  async setMappings(table: MqttMappingsRequest, callLimits: CallLimits = {}): Promise<ChangedMappings> {
+    // The result of a change is a valid argument.
+    checkNames("setMappings", table, ["version", "mappings", "defaultPartitions", "isMovingRetained"]);
     const request = {
       expectedVersion: checkNumber("version", table.version, { value: 0, min: 0, max: 0x7fff_ffff }),
       mappings: table.mappings.map(checkMapping),
       defaultPartitions: checkNumber("defaultPartitions", table.defaultPartitions ?? 0, { value: 0, min: 0, max: limits.partitionsPerTopic }),
     };
-    return tableFrom(await this.#change(mqttService.SetMqttMappings, request, callLimits));
+    const answer = await this.#change(mqttService.SetMqttMappings, request, callLimits);
+    return { ...tableFrom(answer), isMovingRetained: answer.isMovingRetained };
   }
 
-  async #edit(edit: (mappings: MappingTable["mappings"], attempt: number) => MappingTable["mappings"], callLimits: CallLimits): Promise<MappingTable> {
+  async #edit(edit: (mappings: MappingTable["mappings"], attempt: number) => MappingTable["mappings"], callLimits: CallLimits): Promise<ChangedMappings> {
     for (let attempt = 1; ; attempt++) {
       const { version, mappings } = await this.mappings(callLimits);
       try {

@@ -1,7 +1,10 @@
 /** Lists and replaces the mappings for operators. */
+import { abortable } from "../../../base/waiting.js";
+import { QuireError } from "../../../base/errors.js";
+import { expected } from "../retrying.js";
 import { type CallContext, ownCall } from "../../../base/call-context.js";
 import { MQTT_LEVEL } from "../../../base/feature-level.js";
-import { checkMappingFilters, DEFAULT_MQTT_TOPIC, type MappingTable } from "../../../base/mqtt/mapping.js";
+import { checkMappingFilters, DEFAULT_MQTT_TOPIC, type ChangedMappings, type MappingTable } from "../../../base/mqtt/mapping.js";
 import { checkTopicName } from "../../../base/names.js";
 import { topicNotFound } from "../../../base/refusals.js";
 import type { MappingsChange } from "../../../cluster/mqtt-info.js";
@@ -19,7 +22,7 @@ export async function listMappings({ view, mqtt }: Routing): Promise<MappingTabl
 }
 
 /** Resolves when the connected brokers use the new mappings. @throws QuireError INVALID_NAME, and the errors of `MqttAdmin.changeMqtt` */
-export async function setMappings(routing: Routing, change: MappingsChange, context: CallContext): Promise<MappingTable> {
+export async function setMappings(routing: Routing, change: MappingsChange, context: CallContext): Promise<ChangedMappings> {
   const { view, mqtt } = routing;
   const topics = change.mappings.map(({ topic }) => topic);
   checkMappingFilters(change.mappings.map(({ filter }) => filter));
@@ -36,7 +39,17 @@ export async function setMappings(routing: Routing, change: MappingsChange, cont
     ownCall(() => context.remainingMs(), context.signal),
   );
   const table = await askController(routing, { kind: "change-mqtt", command: { ...change, kind: "set-mqtt-mappings", added } }, context);
-  // The change is committed, so a failure to wait is no error.
-  await Promise.allSettled([mqtt.mappings.catchUp(), awaitBrokers(routing, { mqttVersion: table.version }, context)]);
-  return table;
+  await awaitBrokers(routing, { mqttVersion: table.version }, context);
+  return { ...table, isMovingRetained: !(await haveRetainedMoved(routing, context)) };
+}
+
+/** The change is committed, so a move that takes too long is no error. */
+async function haveRetainedMoved({ clock, mqtt }: Routing, context: CallContext): Promise<boolean> {
+  const waiting = new AbortController();
+  const end = (): void => waiting.abort(new QuireError("DEADLINE", "retained messages are still moving"));
+  const timer = clock.after(context.remainingMs() * 0.5, end);
+  const failure = await abortable(mqtt.retained.awaitMoves(waiting.signal), waiting.signal).catch(expected);
+  timer.cancel();
+  end();
+  return failure === undefined;
 }

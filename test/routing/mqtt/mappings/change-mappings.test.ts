@@ -50,7 +50,7 @@ test("simultaneous edits all take effect, and an outdated or useless list is ref
     const table = await mqtt.mappings();
     assert.equal(table.mappings.map(({ filter }) => filter).join(" "), "a/b a/+ a/#");
 
-    assert.deepEqual(await mqtt.setMappings({ ...table, version: 2 }), table);
+    assert.deepEqual(await mqtt.setMappings({ ...table, version: 2 }), { ...table, isMovingRetained: false });
     await assert.rejects(mqtt.setMappings({ version: 2, mappings: [] }), { reason: "PRECONDITION_FAILED", message: /version 3, not 2/ });
     await assert.rejects(mqtt.map("#", "jobs", { position: 1 }), /"a\/b" can never match, because "#" comes first/);
     await assert.rejects(mqtt.map("b", "jobs", { position: 5 }), /from 1 to 4/);
