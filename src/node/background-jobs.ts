@@ -1,4 +1,3 @@
-import { FormerExpiry } from "../routing/mqtt/mappings/former-expiry.js";
 import { countdown, ownCall } from "../base/call-context.js";
 import { hasListeners } from "../base/cluster/listener-addresses.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
@@ -18,6 +17,7 @@ import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
 import { ProducerNameExpiry } from "../cluster/producer-name-expiry.js";
 import { reportProducerUse } from "../links/report-producer-use.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
+import { FormerExpiry } from "../routing/mqtt/mappings/former-expiry.js";
 import type { Routing } from "../routing/routing.js";
 import { transferLeader } from "../routing/topics.js";
 import type { Snapshot } from "../statistics/snapshot.js";

@@ -39,6 +39,11 @@ const STRING_BYTES_MAX = 0xffff;
 const EMPTY = Buffer.alloc(0);
 /** Headers that brokers and clients act on. A device must not set them through a user property. */
 const RESERVED = /^(mqtt|amqp|quire)-/;
+/** The properties of an AMQP message that MQTT has too. Devices do not get the others, such as the exchange. */
+const AMQP_PROPERTIES: ReadonlyMap<string, string> = new Map([
+  ["amqp-content-type", MqttHeader.contentType],
+  ["amqp-correlation-id", MqttHeader.correlationData],
+]);
 
 const header = (key: string, text: string): Header => ({ key, value: Buffer.from(text) });
 const QOS_HEADERS = [header(MqttHeader.qos, "0"), header(MqttHeader.qos, "1"), header(MqttHeader.qos, "2")] as const;
@@ -86,9 +91,9 @@ export function messageOfRecord({ key, value: payload = EMPTY, headers, timestam
     if (key === MqttHeader.qos) qos = qosOf(value);
     else if (key === MqttHeader.clientId) clientId = value.toString();
     else if (key === MqttHeader.retain) retain = isTrue(value);
-    else {
+    else if (!key.startsWith("amqp-") || AMQP_PROPERTIES.has(key)) {
       properties ??= {};
-      readProperty(properties, key, value);
+      readProperty(properties, AMQP_PROPERTIES.get(key) ?? key, value);
     }
   }
   return { name, payload, qos, retain, properties: properties ?? NO_PROPERTIES, clientId, offset, timestampMs };

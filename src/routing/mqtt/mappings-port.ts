@@ -11,7 +11,7 @@ export interface Source extends TopicPartition {
 }
 
 export interface Mappings {
-  /** Returns the partition for new messages of a name. `key` is the name in UTF-8. Undefined while its topic is missing; call `prepare` then. */
+  /** Returns the partition for new messages of a name. `key` is the name in UTF-8. Undefined while its topic is missing or the view is not ready; call `prepare` then. */
   homeOf(name: string, key: Buffer): Source | undefined;
   /** Returns all partitions of the mapped topics, and of those that were mapped until recently. The array stays the same object until its content changes. */
   sources(): readonly Source[];

@@ -1,17 +1,18 @@
 /** Lists and replaces the mappings for operators. */
-import { abortable } from "../../../base/waiting.js";
-import { QuireError } from "../../../base/errors.js";
-import { expected } from "../retrying.js";
+
 import { type CallContext, ownCall } from "../../../base/call-context.js";
+import { QuireError } from "../../../base/errors.js";
 import { MQTT_LEVEL } from "../../../base/feature-level.js";
-import { checkMappingFilters, DEFAULT_MQTT_TOPIC, type ChangedMappings, type MappingTable } from "../../../base/mqtt/mapping.js";
+import { type ChangedMappings, checkMappingFilters, DEFAULT_MQTT_TOPIC, type MappingTable } from "../../../base/mqtt/mapping.js";
 import { checkTopicName } from "../../../base/names.js";
 import { topicNotFound } from "../../../base/refusals.js";
+import { abortable } from "../../../base/waiting.js";
 import type { MappingsChange } from "../../../cluster/mqtt-info.js";
 import { awaitBrokers } from "../../await-brokers.js";
 import { askController } from "../../operations/ask-controller.js";
 import type { Routing } from "../../routing.js";
 import { checkReady } from "../../topics.js";
+import { expected } from "../retrying.js";
 import { newSources } from "./new-sources.js";
 
 export async function listMappings({ view, mqtt }: Routing): Promise<MappingTable> {
