@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { numbers } from "../../simulation/scenarios/scenario.js";
 import { lasting, MqttScenario } from "../../support/mqtt/mqtt-scenario.js";
+import { connectPacket } from "../../support/mqtt/raw-client.js";
 
 test("a session continues on another broker with its backlog, retained messages and shared subscription", () =>
   MqttScenario.run(async (mqtt) => {
@@ -39,4 +40,22 @@ test("the will of a replaced connection precedes the new one, and a dead broker'
     await mqtt.raw(2, withWill("a"));
     await mqtt.scenario.sleep(15_000);
     assert.deepEqual(await mqtt.payloads(watcher), ["b gone"]);
+  }));
+
+test("a CONNECT that its client has given up at a cut-off broker does not replace the next connection", () =>
+  MqttScenario.run(async (mqtt) => {
+    const { scenario } = mqtt;
+    await mqtt.raw(1);
+    scenario.network.faults.isolate("b1", ["b2", "b3"]);
+    await scenario.sleep(3_000);
+    const impatient = mqtt.socket(1);
+    impatient.send(connectPacket({ clientId: "device" }));
+    await scenario.sleep(1_000);
+    assert.equal(impatient.hasEnded, false);
+    impatient.close();
+
+    const device = await mqtt.raw(2, { clientId: "device" });
+    scenario.network.faults.heal();
+    await scenario.sleep(8_000);
+    assert.equal(await device.publish("a", "still here"), 0);
   }));

@@ -82,7 +82,7 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
 
   inputEnded(error: unknown): void {
     this.#report(error);
-    if (this.#phase === "new" || this.#phase === "login") this.#shut(undefined);
+    if (this.#phase === "new" || this.#isConnecting) this.#shut(undefined);
     else this.proceed();
   }
 
@@ -182,7 +182,8 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     this.#enter("opening");
     const call = client.call("Connect", { clientId: terms.request.clientId, timeoutMs: Number.POSITIVE_INFINITY });
     const session = await edge.sessions.open({ ...terms.request, call }, this);
-    if (this.#isShut()) return session.close({ will: "discard" });
+    // The session may have cancelled the will of a former connection.
+    if (this.#isShut()) return session.close({ will: "send" });
     this.#session = session;
     this.#requests = new Requests(session, sender, this, edge.settings.receiveMax);
     this.#keepAliveSeconds = terms.keepAliveSeconds;
@@ -198,8 +199,8 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     if (this.#phase === "closed" || this.#phase === "gone") return;
     this.#report(error);
     if (this.#phase === "closing") return;
-    // The password of a client that has given up need not be checked.
-    if (this.#phase === "login") this.#accepted.session.cancel(CLIENT_GONE);
+    // The password of a client that has given up need not be checked, and its CONNECT must not replace its next connection.
+    if (this.#isConnecting) this.#accepted.session.cancel(CLIENT_GONE);
     this.#enter("closing");
     this.#input.stop();
     this.#requests?.dropHeld();
@@ -240,6 +241,10 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     if (error === undefined || this.#error !== undefined) return;
     this.#error = error;
     this.#accepted.failed(error);
+  }
+
+  get #isConnecting(): boolean {
+    return this.#phase === "login" || this.#phase === "opening";
   }
 
   #isShut(): boolean {

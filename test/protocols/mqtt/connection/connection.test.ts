@@ -108,7 +108,7 @@ test("a broker that stops answers the messages in progress, postpones wills, and
   assert.deepEqual(await scene.exchange(client), ["puback 1", "disconnect 0x8b", "end"]);
   assert.deepEqual(await scene.exchange(late), ["connack 0x88", "end"]);
   await stopped;
-  assert.deepEqual(scene.events.slice(2), ["close postpone", "close discard"]);
+  assert.deepEqual(scene.events.slice(2), ["close postpone", "close send"]);
 });
 
 test("a client is disconnected after one and a half keep-alives without a packet, or without CONNECT", async () => {
