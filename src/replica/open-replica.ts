@@ -89,7 +89,7 @@ export const hasOtherVoters = ({ configuration, replicaId }: Pick<Replica, "conf
  * configuration without voters does not rule them out: the replica does not know the voters yet.
  */
 async function mayHaveOtherVoters({ spec, store }: OpenOptions): Promise<boolean> {
-  const [newest] = await store.snapshots(spec.replicaSetId);
+  const [newest] = await store.snapshots(spec.replicaSetId, () => false);
   const configuration = newest?.configuration ?? spec.initial;
   return configuration.voters.length === 0 || hasOtherVoters({ configuration, replicaId: spec.replicaId });
 }
@@ -187,7 +187,8 @@ async function createReplica(log: Log, options: OpenOptions): Promise<LocalRepli
  */
 async function startingSnapshots({ spec, store, machine, logger }: OpenOptions, log: Log): Promise<readonly [Snapshot, ...Snapshot[]]> {
   const { replicaSetId, replicaId } = spec;
-  const [newest, ...older] = usableSnapshots(await store.snapshots(replicaSetId), log);
+  const saved = await store.snapshots(replicaSetId, (snapshot) => usableSnapshots([snapshot], log).length > 0);
+  const [newest, ...older] = usableSnapshots(saved, log);
   if (newest !== undefined) return [newest, ...older];
   if (log.doubt?.kind !== "damaged") {
     throw new QuireError(
@@ -238,7 +239,7 @@ export async function finishInstallation(
   const mark = await store.get(installingKey(spec.replicaSetId));
   if (mark === undefined || mark.length === 0) return;
   const start = JSON.parse(mark.toString()) as Snapshot;
-  const isSaved = (await store.snapshots(spec.replicaSetId)).some((snapshot) => snapshot.index === start.index && snapshot.term === start.term);
+  const isSaved = (await store.snapshots(spec.replicaSetId, () => false)).some((snapshot) => snapshot.index === start.index && snapshot.term === start.term);
   if (isSaved) await log.reset({ index: start.index, term: start.term }, start.nextOffset);
   await store.put(installingKey(spec.replicaSetId), Buffer.alloc(0));
 }

@@ -74,7 +74,7 @@ export class Snapshots {
     const { store, replicaSetId, cutPolicy } = this.#options;
     return this.#enqueue(async () => {
       const at = this.#plan.forFollower(cutPolicy);
-      const kept = await store.snapshots(replicaSetId);
+      const kept = await store.snapshots(replicaSetId, ({ index }) => index === at);
       return kept.find((snapshot) => snapshot.index === at);
     });
   }

@@ -29,8 +29,12 @@ export interface ReplicaStore {
   /** Saves the hard state of a replica. Resolves when it is on disk. Calls during a sync share the next sync. */
   saveHardState(replicaSetId: ReplicaSetId, hardState: HardState): Promise<void>;
 
-  /** Returns the snapshots of a replica, newest first. Every replica has at least one. */
-  snapshots(replicaSetId: ReplicaSetId): Promise<readonly Snapshot[]>;
+  /**
+   * Returns the snapshots of a replica, newest first. Every replica has at least one.
+   *
+   * @param isWanted if given, only the newest snapshot that it accepts is sure to have its state. All states together may take gigabytes
+   */
+  snapshots(replicaSetId: ReplicaSetId, isWanted?: (snapshot: Snapshot) => boolean): Promise<readonly Snapshot[]>;
   /** Atomically adds a snapshot and removes all others whose log index is not in `keep`. Resolves when the change is on disk. */
   saveSnapshot(replicaSetId: ReplicaSetId, snapshot: Snapshot, keep: readonly LogIndex[]): Promise<void>;
 

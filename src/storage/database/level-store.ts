@@ -69,8 +69,14 @@ export class LevelStore implements ReplicaStore {
     return this.#write([put(keys.hardState(id), json({ term: termOf, votedFor }))]);
   }
 
-  async snapshots(id: ReplicaSetId): Promise<readonly Snapshot[]> {
-    return (await this.#database.entries(keys.snapshots(id))).map(([, value]) => decodeSnapshot(value)).reverse();
+  async snapshots(id: ReplicaSetId, isWanted?: (snapshot: Snapshot) => boolean): Promise<readonly Snapshot[]> {
+    const oldestFirst = await this.#database.collect(keys.snapshots(id), (older: Snapshot[], [, value]) => {
+      older.push(decodeSnapshot(value));
+      if (isWanted === undefined) return;
+      const wanted = older.findLast(isWanted);
+      for (const [at, snapshot] of older.entries()) if (snapshot !== wanted && snapshot.state.length > 0) older[at] = { ...snapshot, state: Buffer.alloc(0) };
+    });
+    return oldestFirst.reverse();
   }
 
   async saveSnapshot(id: ReplicaSetId, snapshot: Snapshot, keep: readonly LogIndex[]): Promise<void> {

@@ -70,10 +70,19 @@ export class MirroredDatabase {
    * @throws QuireError LOG_CORRUPT, or the error of a failed read, if both copies are damaged below `prefix`
    */
   entries(prefix: string): Promise<Entry[]> {
+    return this.collect(prefix, (entries: Entry[], entry) => entries.push(entry));
+  }
+
+  /** Like `entries`, but `add` decides what stays in memory. It appends exactly one item for each entry. */
+  collect<Item>(prefix: string, add: (items: Item[], entry: Entry) => void): Promise<Item[]> {
     return this.#read(prefix, async (copy) => {
-      const entries: Entry[] = [];
-      for await (const entry of copy.entries(prefix)) entries.push(entry);
-      return this.#checked(entries, this.#content.countOf(prefix));
+      const items: Item[] = [];
+      for await (const stored of copy.entries(prefix)) {
+        const [entry] = this.#checked([stored], 1) ?? [];
+        if (entry === undefined) return undefined;
+        add(items, entry);
+      }
+      return items.length === this.#content.countOf(prefix) ? items : undefined;
     });
   }
 

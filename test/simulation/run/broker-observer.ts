@@ -212,7 +212,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
         await store.saveHardState(id, hardState);
         report(id, (checker, replica) => checker.hardStateSaved(replica, hardState));
       },
-      snapshots: (id) => store.snapshots(id),
+      snapshots: (id, isWanted) => store.snapshots(id, isWanted),
       saveSnapshot: async (id, snapshot, keep) => {
         await store.saveSnapshot(id, snapshot, keep);
         report(id, (checker, replica) => checker.snapshotsSaved(replica, [snapshot.index, ...keep]));

@@ -64,6 +64,14 @@ test("a new snapshot removes all but the given ones and replaces one with the sa
   await store.close();
 });
 
+test("only the newest wanted snapshot keeps its state in memory", async () => {
+  const store = await openLevelStore(fresh());
+  await store.createReplica({ replicaSetId: one, replicaId: replicaId(7) }, snapshot(0));
+  for (const index of [9, 10]) await store.saveSnapshot(one, snapshot(index), [logIndex(0), logIndex(9)]);
+  assert.deepEqual(await store.snapshots(one, ({ index }) => index < 10), [snapshot(10, ""), snapshot(9), snapshot(0, "")]);
+  await store.close();
+});
+
 test("removing a replica removes all of its data and none of others", async () => {
   const store = await openLevelStore(fresh());
   for (const id of [one, two, eleven]) {
