@@ -34,6 +34,8 @@ export class Indexer {
   readonly #cursor: Cursor;
   /** Ahead of the stored `indexedTo` by records that change nothing. */
   #scannedTo: number;
+  /** An interrupted write, also of an earlier leader, may have stored records before this offset. An older record must not replace them. */
+  #proposedTo: number;
   #unsavedBytes = 0;
   #step: Promise<void> | undefined;
 
@@ -41,6 +43,7 @@ export class Indexer {
     this.#store = store;
     this.#options = options;
     this.#scannedTo = store.state.progress.indexedTo;
+    this.#proposedTo = store.replica.highWatermark;
     this.#cursor = store.local.cursor(store.at, toOffset(0));
   }
 
@@ -122,8 +125,9 @@ export class Indexer {
     let kept = admitted();
     if (kept.length < found.length) kept = await catchUp().then(admitted);
     const newest = [...new Map(kept.map(({ copy }) => [copy.key, copy])).values()];
-    // An interrupted write may have stored later records already.
-    const isNew = ({ key, offset }: Copy): boolean => (store.state.table.get(key)?.offset ?? -1) < offset;
+    const proposedTo = this.#proposedTo;
+    this.#proposedTo = Math.max(proposedTo, indexedTo);
+    const isNew = ({ key, offset }: Copy): boolean => offset >= proposedTo || (store.state.table.get(key)?.offset ?? -1) < offset;
     await store.exclusively(() => store.add(newest.filter(isNew), { indexedTo }));
     this.#scannedTo = indexedTo;
     this.#unsavedBytes = 0;

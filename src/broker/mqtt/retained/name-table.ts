@@ -30,7 +30,6 @@ export interface Row extends Version {
 export const isLive = ({ bytes, expiresMs }: Row, nowMs: number): boolean => bytes > 0 && (expiresMs === 0 || expiresMs > nowMs);
 
 const BLOCK_ROWS_MAX = 48;
-const NUMBERS_PER_ROW = 6;
 
 interface Block {
   readonly firstKey: string;
@@ -73,14 +72,20 @@ export class NameTable {
     const { position: start, previous } = cursor;
     const found = cursor.next();
     const former = found?.key === key ? found : undefined;
-    // The next row is written again, because it shares its beginning with another key now.
-    const rows = [row, former === undefined ? found : cursor.next()].filter((each) => each !== undefined);
-    const bytes = ownCopy(block.bytes.subarray(0, start), encodeRows(rows, previous), block.bytes.subarray(cursor.position));
     const count = block.count + (row === undefined ? 0 : 1) - (former === undefined ? 0 : 1);
+    const rows = row === undefined ? [] : [row];
+    // The next row is written again if it follows another key now.
+    const next = former === undefined ? found : row === undefined && cursor.next();
+    if (next) rows.push(next);
+    const encoded = encodeRows(rows, previous);
+    const isInPlace = encoded.length === cursor.position - start;
+    if (isInPlace) block.bytes.set(encoded, start);
+    const bytes = isInPlace ? block.bytes : ownCopy(block.bytes.subarray(0, start), encoded, block.bytes.subarray(cursor.position));
     this.#store(at, { firstKey: start === 0 ? firstKeyOf(bytes) : block.firstKey, count, bytes });
     return former;
   }
 
+  /** The buffers are valid until the next change. */
   encode(): Buffer[] {
     const heads = new ByteWriter();
     heads.number(this.#blocks.length);
@@ -152,7 +157,7 @@ class RowCursor {
         if (shared === key.length || (at < end && (bytes[at] as number) > key.charCodeAt(shared))) break;
         matched = shared;
       }
-      for (let count = 0; count < NUMBERS_PER_ROW; count++) reader.number();
+      reader.skip(reader.number());
     }
     this.previous = key.slice(0, matched);
   }
@@ -162,6 +167,7 @@ class RowCursor {
     const reader = new ByteReader(this.#bytes);
     reader.skip(this.position);
     const key = this.previous.slice(0, reader.number()) + reader.latin1();
+    reader.skip(1);
     const [offset, acceptedMs, expiresMs] = [reader.signed(), reader.number(), reader.number()];
     const row = { key, offset, acceptedMs, expiresMs, index: reader.number(), position: reader.number(), bytes: reader.number() };
     this.previous = key;
@@ -178,8 +184,12 @@ function encodeRows(rows: readonly Row[], keyBefore: string): Buffer {
     while (shared < previous.length && key.charCodeAt(shared) === previous.charCodeAt(shared)) shared++;
     writer.number(shared);
     writer.latin1(key.slice(shared));
+    // The size of the numbers, which a search skips. It takes one byte.
+    const sizeAt = writer.length;
+    writer.number(0);
     writer.signed(offset);
     for (const value of [acceptedMs, expiresMs, index, position, bytes]) writer.number(value);
+    writer.written[sizeAt] = writer.length - sizeAt - 1;
     previous = key;
   }
   return writer.written;
