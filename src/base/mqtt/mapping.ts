@@ -33,6 +33,8 @@ export const mappingLimits = {
   formerTables: 200,
   /** Replaced mappings admit records with timestamps up to this long after the change, because brokers and services do not switch at the same moment. */
   overlapMs: 5 * 60_000,
+  /** A broker without a controller accepts messages for this long. The rest of `overlapMs` covers the differences of clocks. */
+  aloneMs: 4 * 60_000,
   /** Replaced mappings are kept at least this long, for feeds that are behind. */
   keptMs: 60 * 60_000,
 } as const;

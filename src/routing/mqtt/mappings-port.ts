@@ -11,8 +11,10 @@ export interface Source extends TopicPartition {
 }
 
 export interface Mappings {
-  /** Returns the partition for new messages of a name. `key` is the name in UTF-8. Undefined while its topic is missing or the view is not ready; call `prepare` then. */
+  /** Returns the partition of a name. `key` is the name in UTF-8. Undefined while its topic is missing or the view is not ready; call `prepare` then. */
   homeOf(name: string, key: Buffer): Source | undefined;
+  /** Like `homeOf`, for a message that is about to be written. Also undefined while this broker's mappings may be too old for that. */
+  targetOf(name: string, key: Buffer): Source | undefined;
   /** Returns all partitions of the mapped topics, and of those that were mapped until recently. The array stays the same object until its content changes. */
   sources(): readonly Source[];
   /** Returns the sources in which a name that matches the filter may be admitted. */

@@ -8,10 +8,10 @@ import { sizeLimitsFor } from "../encode-batch.js";
 import type { Routing } from "../routing.js";
 import type { Source } from "./mappings-port.js";
 
-/** Like `Mappings.homeOf`, and creates the default topic if it is missing. @throws QuireError */
+/** Like `Mappings.targetOf`, and creates the default topic if it is missing. @throws QuireError */
 export async function preparedHome({ mqtt: { mappings }, view }: Routing, name: string): Promise<Source> {
   await mappings.prepare();
-  const home = mappings.homeOf(name, Buffer.from(name));
+  const home = mappings.targetOf(name, Buffer.from(name));
   if (home === undefined) throw metadataNotRead(view.self);
   return home;
 }

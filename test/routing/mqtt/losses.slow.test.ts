@@ -1,6 +1,7 @@
 /** Each way in which an acknowledged message can miss a subscriber is counted. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { mappingLimits } from "../../../src/base/mqtt/mapping.js";
 import { mqttLimits } from "../../../src/base/mqtt/mqtt-limits.js";
 import { numbers } from "../../simulation/scenarios/scenario.js";
 import { lasting, MqttScenario } from "../../support/mqtt/mqtt-scenario.js";
@@ -61,4 +62,29 @@ test("a slow subscriber stops nobody: it loses QoS 0, is disconnected for QoS 1,
     const kept = (await mqtt.payloads(stored)).filter((payload) => payload !== "zero");
     assert.deepEqual(kept, numbers(fitting + 1).map(String));
     assert.deepEqual(memory, { queued: mqttLimits.queuedPerBroker, publishingBytes: 0 });
+  }));
+
+test("a subscriber misses no retained message that moves to another topic during its scan", () =>
+  MqttScenario.run(async (mqtt) => {
+    const publisher = await mqtt.raw(1);
+    const names = numbers(300).map((at) => `a/${at}`);
+    await Promise.all(names.map((name) => publisher.publish(name, name, { retain: true })));
+    const stalled = [await mqtt.raw(2), await mqtt.raw(3, lasting("stored"))];
+    for (const client of stalled) await client.subscribe("a/#");
+    await mqtt.scenario.sleep(1_000);
+    await mqtt.client.quire.mqtt().map("a/#", mqtt.client.topic.name);
+    for (const client of stalled) assert.deepEqual(new Set(await mqtt.payloads(client)), new Set(names));
+  }));
+
+test("a broker without a controller stops accepting messages before other brokers could find its mappings too old", () =>
+  MqttScenario.run(async (mqtt) => {
+    const { mappings } = mqtt.broker(1).routing?.mqtt ?? assert.fail();
+    const home = () => mappings.targetOf("a", Buffer.from("a"))?.topic;
+    await mappings.prepare();
+    for (const nodeId of [2, 3]) mqtt.broker(nodeId).process?.die();
+    await mqtt.scenario.sleep(mappingLimits.aloneMs - 1_000);
+    assert.equal(home(), "mqtt");
+    await mqtt.scenario.until(() => home() === undefined, mappingLimits.overlapMs - mappingLimits.aloneMs);
+    mqtt.broker(2).start();
+    await mqtt.scenario.until(() => home() === "mqtt");
   }));

@@ -4,7 +4,7 @@ import { mqttLimits } from "../../../base/mqtt/mqtt-limits.js";
 import { isShared } from "../../../base/mqtt/names.js";
 import type { Backlogs } from "./backlogs.js";
 import { bytesOf, type Ledger } from "./ledger.js";
-import { cutAfterPage, type Flight, type Refusal, type Scan, type StepOf } from "./steps.js";
+import type { Flight, Refusal, ScanProgress, StepOf } from "./steps.js";
 import { packetIdOf, type StoredSession } from "./stored-session.js";
 
 type Unbound = Omit<Flight, "serial">;
@@ -23,7 +23,7 @@ export class Deliveries {
   }
 
   /** A full coordinator leaves out new subscriptions. */
-  subscribe(session: StoredSession, { filters, cut }: Pick<StepOf<"subscribe">, "filters" | "cut">): void {
+  subscribe(session: StoredSession, { filters, cut, mappingsVersion = 0 }: StepOf<"subscribe">): void {
     const ledger = this.#ledger;
     for (const [filter, grant, wantsRetained] of filters) {
       const known = session.shares?.get(filter) ?? session.subscriptionOf(filter);
@@ -32,7 +32,7 @@ export class Deliveries {
       else if (isShared(filter)) session.shares = (session.shares ?? new Map()).set(filter, { grant, adopted: 0 });
       else session.subscriptions = session.subscriptions.concat(this.#backlogs.subscribe(session, filter, grant));
       if (known === undefined) ledger.counts.bytes += bytesOf(filter);
-      if (wantsRetained && !isShared(filter)) this.#setScan(session, filter, cut, "");
+      if (wantsRetained && !isShared(filter)) this.#setScan(session, filter, { cut, after: "", mappingsVersion });
     }
   }
 
@@ -43,21 +43,21 @@ export class Deliveries {
       if (subscription !== undefined || session.shares?.has(filter)) this.#ledger.counts.bytes -= bytesOf(filter);
       session.shares = without(session.shares, filter);
       if (subscription === undefined) continue;
-      this.#setScan(session, filter, [], "");
+      this.#setScan(session, filter, undefined);
       this.#backlogs.unsubscribe(subscription, reason);
       session.subscriptions = session.subscriptions.toSpliced(session.subscriptions.indexOf(subscription), 1);
     }
     this.fill(session);
   }
 
-  page(session: StoredSession, { filter, scan: serial, source, found, next }: StepOf<"page">): Refusal | undefined {
+  page(session: StoredSession, { filter, scan: serial, source, found, rest }: StepOf<"page">): Refusal | undefined {
     const scan = session.scans?.get(filter);
     if (scan?.serial !== serial) return undefined;
     if (!hasIdsFor(session, found.length)) return "full";
     const grants = [session.subscriptionOf(scan.filter)?.grant ?? 0];
     const retained = found.map(([retainedName, offset]) => ({ source, offset, grants, retainedName }));
     this.#bind(session, retained);
-    this.#setScan(session, scan.filter, cutAfterPage(scan.cut, source, next), next ?? "");
+    this.#setScan(session, scan.filter, rest);
     this.fill(session);
     return undefined;
   }
@@ -124,8 +124,8 @@ export class Deliveries {
   }
 
   /** A scan without sources has ended. */
-  #setScan(session: StoredSession, filter: string, cut: Scan["cut"], after: string): void {
-    const scan = cut.length === 0 ? undefined : { serial: this.#ledger.nextSerial(), filter, cut, after };
+  #setScan(session: StoredSession, filter: string, progress: ScanProgress | undefined): void {
+    const scan = progress?.cut.length ? { serial: this.#ledger.nextSerial(), filter, ...progress } : undefined;
     this.#ledger.counts.bytes += bytesOf(scan) - bytesOf(session.scans?.get(filter));
     session.scans = scan === undefined ? without(session.scans, filter) : (session.scans ?? new Map()).set(filter, scan);
   }

@@ -61,10 +61,11 @@ export interface Scan {
   readonly cut: Cut;
   /** The progress in the first source. */
   readonly after: string;
+  /** The mappings by which the sources were chosen. */
+  readonly mappingsVersion: number;
 }
 
-export const cutAfterPage = (cut: Cut, source: ReplicaSetId, next: string | undefined): Cut =>
-  cut.slice(cut.findIndex(([id]) => id === source) + (next === undefined ? 1 : 0));
+export type ScanProgress = Pick<Scan, "cut" | "after" | "mappingsVersion">;
 
 export type Subscribing = readonly [filter: string, grant: Grant, wantsRetained: boolean];
 
@@ -81,16 +82,16 @@ export type SeatRequest =
     }
   | { readonly kind: "disconnect"; readonly sendsWill: boolean; readonly expiryMs?: number | undefined }
   /** The leader replaces the host's cut with its own, which is not earlier. */
-  | { readonly kind: "subscribe"; readonly filters: readonly Subscribing[]; readonly cut: Cut }
+  | { readonly kind: "subscribe"; readonly filters: readonly Subscribing[]; readonly cut: Cut; readonly mappingsVersion?: number }
   | { readonly kind: "unsubscribe"; readonly filters: readonly string[] }
-  /** Binds a page of retained messages. Earlier sources had none. Without `next`, the scan continues with the next source. */
+  /** Binds a page of retained messages. */
   | {
       readonly kind: "page";
       readonly filter: string;
       readonly scan: number;
       readonly source: ReplicaSetId;
       readonly found: readonly (readonly [name: string, offset: number])[];
-      readonly next?: string | undefined;
+      readonly rest: ScanProgress;
     }
   /** The serials of flights. */
   | { readonly kind: "acknowledge"; readonly released: readonly number[]; readonly finished: readonly number[]; readonly lost: readonly number[] }

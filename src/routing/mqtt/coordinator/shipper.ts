@@ -66,7 +66,7 @@ export class Shipper {
       const isDenied = (): boolean => !mayPublishAs(routing, parcel.caller as StoredCaller | undefined, parcel.clientId, parcel.name);
       // The host may have known newer rules.
       if (isDenied()) await mappings.catchUp();
-      const { id } = mappings.homeOf(parcel.name, Buffer.from(parcel.name)) ?? (await preparedHome(routing, parcel.name));
+      const { id } = mappings.targetOf(parcel.name, Buffer.from(parcel.name)) ?? (await preparedHome(routing, parcel.name));
       this.#unsorted.shift();
       if (isDenied()) this.#finish({ kind: "shipped", parcels: [serial], failure: "denied" });
       else this.#enqueue(id, parcel);

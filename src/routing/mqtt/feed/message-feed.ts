@@ -98,8 +98,8 @@ export class MessageFeed {
     const { logStartOffset, readableOffset, highWatermark } = await ranges.of(id);
     signal.throwIfAborted();
     const known = this.positions.get(id) ?? firstOffset;
-    // Only the recovery from a lost quorum can leave a position beyond the end.
-    const from = known === AT_END ? readableOffset : Math.min(Math.max(known, firstOffset), highWatermark);
+    // Only the recovery from a lost quorum can leave these offsets beyond the end.
+    const from = known === AT_END ? readableOffset : Math.min(Math.max(known, firstOffset > highWatermark ? 0 : firstOffset), highWatermark);
     dropped.count("retention", Math.max(0, logStartOffset - from), { topic, partition, before: logStartOffset, isUnmatched: true });
     const start = offset(Math.max(from, logStartOffset));
     await this.#advance(id, start);

@@ -136,7 +136,7 @@ export class Publisher implements LaneWriter {
       return true;
     }
     const needsOutbox = packetId !== 0 && isStored;
-    const home = host.routing.mqtt.mappings.homeOf(message.name, record.key);
+    const home = host.routing.mqtt.mappings.targetOf(message.name, record.key);
     if (home === undefined) this.#block(publish, preparedHome(host.routing, message.name));
     if (home === undefined || (needsOutbox ? this.#inLanes : this.#inOutbox) > 0) return false;
     publish.refusal = sizeRefusal(host.routing, home, bytes) ?? largeRefusal(publish, needsOutbox);

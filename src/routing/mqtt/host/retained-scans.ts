@@ -2,7 +2,7 @@ import { QuireError } from "../../../base/errors.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import type { StoredMessage } from "../../../base/mqtt/message.js";
 import { type Grant, grantedQos } from "../../../base/mqtt/subscription.js";
-import { type Cut, cutAfterPage, type Scan } from "../../../broker/mqtt/sessions/steps.js";
+import type { Cut, Scan, ScanProgress } from "../../../broker/mqtt/sessions/steps.js";
 import type { RetainedPage } from "../retained-port.js";
 import { expected } from "../retrying.js";
 import { Outgoing } from "./outgoing.js";
@@ -49,17 +49,18 @@ export class RetainedScans {
       const { source, page } = await this.#nextPage(owed.scan);
       if (all.get(owed.scan.filter) !== owed || this.#session.hasEnded) continue;
       if (this.#session.isStored) await this.#bind(owed, source, page);
-      else this.#send(owed, source, page.messages, { ...owed.scan, cut: cutAfterPage(owed.scan.cut, source, page.next), after: page.next ?? "" });
+      else this.#send(owed, source, page.messages, { ...owed.scan, ...this.#progress(owed.scan, source, page.next) });
     }
     this.#owed = undefined;
     this.#sender.resume();
   }
 
   /** Passes the sources that have no match. */
-  async #nextPage({ filter, cut, after }: Scan): Promise<{ source: ReplicaSetId; page: RetainedPage }> {
-    const { retained, mappings } = this.#session.host.routing.mqtt;
+  async #nextPage({ filter, cut, after, mappingsVersion }: Scan): Promise<{ source: ReplicaSetId; page: RetainedPage }> {
+    const { view, mqtt } = this.#session.host.routing;
+    const { retained, mappings } = mqtt;
     // The scan may have begun on a broker with newer mappings.
-    if (cut.some(([id]) => !mappings.sources().some((source) => source.id === id))) await mappings.catchUp();
+    if (view.mqtt.version < mappingsVersion || cut.some(([id]) => view.partitionOf(id) === undefined)) await mappings.catchUp();
     const sources = new Map(mappings.sourcesOf(filter).map((source) => [source.id, source]));
     for (const [at, [id, before]] of cut.entries()) {
       const source = sources.get(id);
@@ -67,6 +68,14 @@ export class RetainedScans {
       if (page !== undefined && (page.messages.length > 0 || page.next !== undefined)) return { source: id, page };
     }
     return { source: cut.at(-1)?.[0] as ReplicaSetId, page: { messages: [], next: undefined } };
+  }
+
+  /** New mappings may have moved a message past the scan. A further pass then finds the moved ones, which have negative offsets. */
+  #progress({ filter, cut, mappingsVersion }: Scan, source: ReplicaSetId, next: string | undefined): ScanProgress {
+    const { view, mqtt } = this.#session.host.routing;
+    const left = cut.slice(cut.findIndex(([id]) => id === source) + (next === undefined ? 1 : 0));
+    if (left.length > 0 || view.mqtt.version <= mappingsVersion) return { cut: left, after: next ?? "", mappingsVersion };
+    return { cut: mqtt.mappings.sourcesOf(filter).map(({ id }) => [id, 0]), after: "", mappingsVersion: view.mqtt.version };
   }
 
   /** The progress is committed first, so the next connection repeats no message with QoS 0 and misses no other. */
@@ -84,7 +93,7 @@ export class RetainedScans {
       scan: owed.scan.serial,
       source,
       found,
-      next: isLastWithRest ? messages.at(-1)?.name : next,
+      rest: this.#progress(owed.scan, source, isLastWithRest ? messages.at(-1)?.name : next),
     } as const;
     this.#sender.page = messages;
     return new Promise((resolve, reject) => {

@@ -55,12 +55,13 @@ export class Subscriptions {
         this.#put(filter, toGrant(request));
       }
     }
+    const mappingsVersion = this.#session.host.routing.view.mqtt.version;
     let liveCut: Cut = [];
     await this.#goLive([...accepted.keys()], (cut) => {
       liveCut = cut;
       this.#sender.hold();
     });
-    const { refused, scans } = await this.#store([...accepted.values()], liveCut);
+    const { refused, scans } = await this.#store([...accepted.values()], liveCut, mappingsVersion);
     for (const filter of refused) {
       refusals.set(filter, coordinatorFull());
       this.#remove(filter);
@@ -111,10 +112,13 @@ export class Subscriptions {
     });
   }
 
-  async #store(filters: readonly Subscribing[], cut: Cut): Promise<Answers["subscribe"]> {
+  async #store(filters: readonly Subscribing[], cut: Cut, mappingsVersion: number): Promise<Answers["subscribe"]> {
     const { isStored, line, seat } = this.#session;
-    if (isStored && filters.length > 0) return await line.request(seat, { kind: "subscribe", filters, cut });
-    return { refused: [], scans: filters.flatMap(([filter, , wantsRetained]) => (wantsRetained ? [{ serial: 0, filter, cut, after: "" }] : [])) };
+    if (isStored && filters.length > 0) return await line.request(seat, { kind: "subscribe", filters, cut, mappingsVersion });
+    return {
+      refused: [],
+      scans: filters.flatMap(([filter, , wantsRetained]) => (wantsRetained ? [{ serial: 0, filter, cut, after: "", mappingsVersion }] : [])),
+    };
   }
 
   async #join(filter: string): Promise<void> {

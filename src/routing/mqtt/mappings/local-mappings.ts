@@ -1,7 +1,7 @@
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
 import { checkMqttEnabled } from "../../../base/mqtt/check-mqtt-enabled.js";
-import { DEFAULT_MQTT_TOPIC } from "../../../base/mqtt/mapping.js";
+import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../../base/mqtt/mapping.js";
 import { metadataBehind, metadataNotRead } from "../../../base/refusals.js";
 import { awaitView } from "../../await-view.js";
 import { askController } from "../../operations/ask-controller.js";
@@ -21,17 +21,24 @@ export class LocalMappings implements Mappings {
   readonly #routing: Routing;
   #index: MappingIndex | undefined;
   #viewVersion = 0;
+  /** Set while this broker knows no controller. */
+  #aloneSinceMs: number | undefined;
   #preparing: Promise<void> | undefined;
   #catchingUp: Promise<unknown> = Promise.resolve();
   #nextCatchUp: Promise<void> | undefined;
 
   constructor(routing: Routing) {
+    const { view, clock } = routing;
     this.#routing = routing;
+    view.watch(() => (this.#aloneSinceMs = view.controller === undefined ? (this.#aloneSinceMs ?? clock.monotonicMs()) : undefined));
   }
 
   homeOf(name: string, key: Buffer): Source | undefined {
-    // After a restart, the view may show mappings that no feed admits any more.
     return this.#routing.view.ready ? this.#current().homeOf(name, key) : undefined;
+  }
+
+  targetOf(name: string, key: Buffer): Source | undefined {
+    return this.#isRecent() ? this.#current().homeOf(name, key) : undefined;
   }
 
   sources(): readonly Source[] {
@@ -74,8 +81,13 @@ export class LocalMappings implements Mappings {
   }
 
   #isPrepared(): boolean {
-    const { view } = this.#routing;
-    return view.ready && view.mqtt.defaultPartitions > 0;
+    return this.#isRecent() && this.#routing.view.mqtt.defaultPartitions > 0;
+  }
+
+  /** After a restart or minutes without the controller, the view may show mappings that no feed admits any more. */
+  #isRecent(): boolean {
+    const { view, clock } = this.#routing;
+    return view.ready && (this.#aloneSinceMs === undefined || clock.monotonicMs() - this.#aloneSinceMs < mappingLimits.aloneMs);
   }
 
   async #prepare(): Promise<void> {

@@ -137,7 +137,15 @@ test("after any steps at the limits, a restored replica agrees, and the end of a
         ...[connect, connect, match, match, match, subscribe, subscribe, () => replicas.take(clientId, n % 4)],
         () => replicas.ask(clientId, { kind: "disconnect", sendsWill: isOdd }),
         () => replicas.ask(clientId, { kind: "unsubscribe", filters: [filter] }),
-        () => replicas.ask(clientId, { kind: "page", filter, scan, source: SOURCE, found: [["r", 0]], next: isOdd ? "r" : undefined }),
+        () =>
+          replicas.ask(clientId, {
+            kind: "page",
+            filter,
+            scan,
+            source: SOURCE,
+            found: [["r", 0]],
+            rest: { cut: isOdd ? [[SOURCE, 0]] : [], after: "r", mappingsVersion: 0 },
+          }),
         () => replicas.ask(clientId, isOdd ? { kind: "receive", packetId: 1 + (n % 3), parcel: PARCEL } : { kind: "release", packetId: 1 + (n % 3) }),
         () => replicas.ask(clientId, { kind: "adopt", filter: group, loans }),
         () => replicas.apply({ kind: "join", filter: group, clientId, session: n % 2, epoch: at, isStored: isOdd, window: 2, cut: [], ...replicas.newSeat() }),
