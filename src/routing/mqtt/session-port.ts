@@ -87,10 +87,10 @@ export interface Session {
 
 export interface Sessions {
   /**
-   * Handles CONNECT. The caller must close the session, even if its client has gone meanwhile.
+   * Handles CONNECT. Abort the signal if the client goes meanwhile, and close a session that is returned nevertheless.
    *
    * @throws QuireError PERMISSION_DENIED for the will or for the session of another user; INVALID_NAME and RECORD_TOO_LARGE for the will; QUOTA_EXCEEDED;
    * others for trouble in the cluster
    */
-  open(request: SessionRequest, client: SessionClient): Promise<Session>;
+  open(request: SessionRequest, client: SessionClient, signal: AbortSignal): Promise<Session>;
 }

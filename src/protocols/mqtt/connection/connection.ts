@@ -29,6 +29,8 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
   #sender: Sender | undefined;
   #session: Session | undefined;
   #requests: Requests | undefined;
+  /** The signal of the call would stay in memory for the whole connection. */
+  #opening: AbortController | undefined;
   #phase: Phase = "new";
   #phaseMs = 0;
   #keepAliveSeconds = 0;
@@ -181,7 +183,9 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     if (this.#isShut()) return;
     this.#enter("opening");
     const call = client.call("Connect", { clientId: terms.request.clientId, timeoutMs: Number.POSITIVE_INFINITY });
-    const session = await edge.sessions.open({ ...terms.request, call }, this);
+    this.#opening = new AbortController();
+    const session = await edge.sessions.open({ ...terms.request, call }, this, this.#opening.signal);
+    this.#opening = undefined;
     // The session may have cancelled the will of a former connection.
     if (this.#isShut()) return session.close({ will: "send" });
     this.#session = session;
@@ -201,6 +205,7 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     if (this.#phase === "closing") return;
     // The password of a client that has given up need not be checked, and its CONNECT must not replace its next connection.
     if (this.#isConnecting) this.#accepted.session.cancel(CLIENT_GONE);
+    this.#opening?.abort(CLIENT_GONE);
     this.#enter("closing");
     this.#input.stop();
     this.#requests?.dropHeld();

@@ -33,7 +33,7 @@ export class Host implements Sessions, HostParts {
     this.lanes = new PublishLanes(routing);
   }
 
-  async open(request: SessionRequest, client: SessionClient): Promise<Session> {
+  async open(request: SessionRequest, client: SessionClient, signal: AbortSignal): Promise<Session> {
     const { clientId, cleanStart, expiryMs, inflightMax, call } = request;
     const access = new NameAccess(call, clientId);
     await call.turn({ requestsPerSecond: 1 });
@@ -48,7 +48,7 @@ export class Host implements Sessions, HostParts {
     const session = await line.arrive(
       { kind: "connect", clientId, user: call.caller.principal ?? "", cleanStart, expiryMs, window: inflightMax, will },
       // The seat may have cancelled the will of a former connection, and the client is gone.
-      { undo: { kind: "disconnect", sendsWill: true }, signal: call.signal, seated },
+      { undo: { kind: "disconnect", sendsWill: true }, signal, seated },
     );
     try {
       await session.resume(state as Connected);
