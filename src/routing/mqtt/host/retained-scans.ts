@@ -6,6 +6,7 @@ import type { Cut, Scan, ScanProgress } from "../../../broker/mqtt/sessions/step
 import type { RetainedPage } from "../retained-port.js";
 import { expected } from "../retrying.js";
 import { Outgoing } from "./outgoing.js";
+import { retainedPage } from "./retained-page.js";
 import type { Sender } from "./sender.js";
 import type { SessionParts } from "./session-parts.js";
 
@@ -58,13 +59,13 @@ export class RetainedScans {
   /** Passes the sources that have no match. */
   async #nextPage({ filter, cut, after, mappingsVersion }: Scan): Promise<{ source: ReplicaSetId; page: RetainedPage }> {
     const { view, mqtt } = this.#session.host.routing;
-    const { retained, mappings } = mqtt;
+    const { mappings } = mqtt;
     // The scan may have begun on a broker with newer mappings.
     if (view.mqtt.version < mappingsVersion || cut.some(([id]) => view.partitionOf(id) === undefined)) await mappings.catchUp();
     const sources = new Map(mappings.sourcesOf(filter).map((source) => [source.id, source]));
     for (const [at, [id, before]] of cut.entries()) {
       const source = sources.get(id);
-      const page = source && (await retained.page({ source, filter, before, after: at === 0 ? after : "", countMax: PAGE_MESSAGES }));
+      const page = source && (await retainedPage(this.#session, { source, filter, before, after: at === 0 ? after : "", countMax: PAGE_MESSAGES }));
       if (page !== undefined && (page.messages.length > 0 || page.next !== undefined)) return { source: id, page };
     }
     return { source: cut.at(-1)?.[0] as ReplicaSetId, page: { messages: [], next: undefined } };

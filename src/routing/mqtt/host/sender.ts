@@ -13,6 +13,7 @@ import { deliveryOf, remainingSeconds } from "./delivery-of.js";
 import type { LiveSubscriber } from "./fan-out.js";
 import { Outgoing } from "./outgoing.js";
 import { PacketWindow } from "./packet-window.js";
+import { retainedPage } from "./retained-page.js";
 import type { SessionParts } from "./session-parts.js";
 
 /** Sends the messages for one client in their order, as fast as its socket, its window and its quota allow. */
@@ -192,10 +193,14 @@ export class Sender implements LiveSubscriber {
   }
 
   async #read(outgoing: Outgoing): Promise<StoredMessage | undefined> {
-    const { cache, retained, mappings } = this.#session.host.routing.mqtt;
+    const { cache, mappings } = this.#session.host.routing.mqtt;
     const { offset, flight } = outgoing;
     const source = flight?.retainedName === undefined ? undefined : mappings.sources().find(({ id }) => id === outgoing.source);
-    const page = source && (await retained.page({ source, filter: flight?.retainedName as string, before: Math.max(0, offset + 1), after: "", countMax: 1 }));
-    return page?.messages[0] ?? (offset < 0 ? undefined : await cache.load(outgoing));
+    for (let after: string | undefined = ""; source !== undefined && after !== undefined; ) {
+      const page = await retainedPage(this.#session, { source, filter: flight?.retainedName as string, before: Math.max(0, offset + 1), after, countMax: 1 });
+      if (page.messages.length > 0) return page.messages[0];
+      after = page.next;
+    }
+    return offset < 0 ? undefined : await cache.load(outgoing);
   }
 }
