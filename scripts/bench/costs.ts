@@ -1,8 +1,13 @@
 /** Relates the CPU time, messages and syncs of servers to the work that they have done. */
+import { existsSync, readFileSync } from "node:fs";
 import { announcePhase } from "../../src/bench/probes/announce-phase.js";
 import type { ProbeFigures } from "../../src/bench/probes/probe-messages.js";
 import type { Probes } from "../../src/bench/probes/probes.js";
+import type { Program } from "./programs.js";
 import type { Figures, Meter } from "./scenario.js";
+
+/** The unit of CPU times in Linux's `/proc`. */
+const TICK_US = 10_000;
 
 export const PEAK_MEMORY = "peak memory of a broker, MB";
 export const cpuLabel = (noun: string): string => `CPU of all brokers, µs per ${noun}`;
@@ -28,3 +33,21 @@ export const probeMeter =
     const { count, figures } = await announcePhase("measured", work);
     return { ...figures, ...costsOf([...(await probes.figures()).values()], count, noun) };
   };
+
+/** A meter for servers that have no probe. */
+export const cpuMeter =
+  (servers: readonly Program[], noun: string): Meter =>
+  async (work) => {
+    const cpuUs = (): number => servers.reduce((sum, server) => sum + cpuUsOf(server), 0);
+    const beforeUs = cpuUs();
+    const { count, figures } = await work();
+    return { ...figures, [cpuLabel(noun)]: (cpuUs() - beforeUs) / count };
+  };
+
+/** NaN on systems without `/proc`. */
+function cpuUsOf({ pid }: Program): number {
+  const file = `/proc/${pid}/stat`;
+  // User and system time are the fields 11 and 12 after the name, which may contain spaces.
+  const fields = existsSync(file) ? readFileSync(file, "latin1").split(") ")[1]?.split(" ") : undefined;
+  return TICK_US * (Number(fields?.[11]) + Number(fields?.[12]));
+}

@@ -15,6 +15,7 @@ Measures scenarios with three real brokers on this machine. Each takes one to a 
   --rounds N         Turns of each side. Default: 3
   --seconds N        Length of a turn. Default: that of the scenario
   --warm-up N        Seconds of load before the measurement. Default: that of the scenario
+  --devices N        Connections of mqtt-idle, or sessions and retained names of mqtt-fleet
   --profile          Print where each process spends CPU time, allocates and copies
   --json             Print the figures of all rounds, or the profile, as one line of JSON for each scenario
   --smoke            Run one tiny turn, to see that a scenario works. Without a scenario, runs all
@@ -46,7 +47,7 @@ export function readOptions(args: readonly string[]): Options {
   const { values, positionals: scenarios } = parseArgs({
     args: [...args],
     allowPositionals: true,
-    options: { ...flags, against: { type: "string", multiple: true }, rounds: text, seconds: text, "warm-up": text },
+    options: { ...flags, against: { type: "string", multiple: true }, rounds: text, seconds: text, "warm-up": text, devices: text },
   });
   const { help, list, profile, json, table, smoke, against = [] } = values;
   const unknown = scenarios.find((name) => !SCENARIOS.has(name));
@@ -55,7 +56,7 @@ export function readOptions(args: readonly string[]): Options {
   if (table && (scenarios.length > 0 || against.length > 0 || profile || json || values["no-fsync"])) {
     throw new Error("--table has fixed scenarios and settings; give only --rounds, --seconds, --warm-up or --smoke with it");
   }
-  const numberOf = (name: "rounds" | "seconds" | "warm-up", min: number): number | undefined => {
+  const numberOf = (name: "rounds" | "seconds" | "warm-up" | "devices", min: number): number | undefined => {
     const given = values[name];
     if (given !== undefined && !(Number(given) >= min && Number.isFinite(Number(given))))
       throw new Error(`--${name} ${given} is not a number of at least ${min}`);
@@ -72,6 +73,7 @@ export function readOptions(args: readonly string[]): Options {
       isSmoke: smoke,
       warmUpSeconds: numberOf("warm-up", 0) ?? presets?.warmUpSeconds,
       turnSeconds: numberOf("seconds", 0.1) ?? presets?.turnSeconds,
+      devices: numberOf("devices", 1),
     },
   };
 }

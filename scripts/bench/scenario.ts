@@ -19,9 +19,11 @@ export interface Setup {
   /** These two replace the times of the scenario. */
   readonly warmUpSeconds: number | undefined;
   readonly turnSeconds: number | undefined;
+  /** Replaces the size of an MQTT fleet. */
+  readonly devices: number | undefined;
 }
 
-export const PEERS = ["kafka", "bullmq", "rabbitmq", "baseline"] as const;
+export const PEERS = ["kafka", "bullmq", "rabbitmq", "mosquitto", "nats", "baseline"] as const;
 export type Peer = (typeof PEERS)[number];
 
 export interface Scenario {

@@ -2,6 +2,7 @@
 
 import { delayedJobs, jobs } from "./loads/jobs.js";
 import { type JavaLoad, javaClients, javaTools, missingJava, onKafka, onQuire } from "./loads/kafka-clients.js";
+import { mqttFanOut, mqttFleet, mqttIdle, mqttPairs, mqttPublish } from "./loads/mqtt.js";
 import { compaction, grow, rollingRestart, scrape } from "./loads/operations.js";
 import { catchUp, coldRead, failover, idlePartitions, overTls, replace, restart, steady, throughOneAddress } from "./loads/quire-bench.js";
 import { startup, testClusters } from "./loads/startup.js";
@@ -58,6 +59,14 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     "kafka-tools-100": withJava("Kafka's ProducerPerformance and ConsumerPerformance, 100 B records", javaTools(100)),
     "kafka-tools-1k": withJava("Kafka's ProducerPerformance and ConsumerPerformance, 1 KiB records", javaTools(1_024)),
     "kafka-many-clients": withJava("64 Java producers that await each 1 KiB record", javaClients),
+
+    "mqtt-publish-1": { title: "100 MQTT publishers that await each 100 B message with QoS 1, no subscriber", ...mqttPublish(1) },
+    "mqtt-publish-20": { title: "Like mqtt-publish-1, with 20 messages in flight each", ...mqttPublish(20) },
+    "mqtt-qos-1": { title: "Like mqtt-publish-20, with a subscriber for each publisher, and lasting sessions", ...mqttPairs(1) },
+    "mqtt-qos-2": { title: "Like mqtt-qos-1, with QoS 2", ...mqttPairs(2) },
+    "mqtt-fan-out": { title: "One publisher and 1,000 subscribers on one broker, QoS 0; each delivery counts", ...mqttFanOut },
+    "mqtt-idle": { title: "Idle MQTT connections with a subscription each on one broker (default: 14,000)", ...mqttIdle },
+    "mqtt-fleet": { title: "A broker with offline sessions and retained names is killed (default: 100,000 each)", load: mqttFleet },
 
     failover: { title: "A leader is killed at 20,000 records/s", ...failover },
     "cold-read": { title: "5 GB are read from disk beside a producer", ...coldRead },

@@ -1,11 +1,11 @@
 /** Starts Kafka with three brokers on loopback. */
 import { randomBytes } from "node:crypto";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePorts } from "../../../src/local-cluster/free-ports.js";
 import { cachedFolder } from "../builds.js";
-import { cpuLabel } from "../costs.js";
+import { cpuMeter } from "../costs.js";
 import { createFolder, type Program, runProgram, signalProgram, startProgram } from "../programs.js";
 import type { Meter } from "../scenario.js";
 
@@ -14,8 +14,6 @@ const BROKER_HEAP = ["-Xms1g", "-Xmx1g", "-XX:+UseG1GC"];
 const NODE_IDS = [1, 2, 3];
 /** The time in which the brokers reconnect after a suspension. */
 const RESUME_MS = 1_000;
-/** The unit of CPU times in Linux's `/proc`. */
-const TICK_US = 10_000;
 
 const POM = `<project><modelVersion>4.0.0</modelVersion><groupId>quire</groupId><artifactId>peer</artifactId><version>1</version><dependencies>
 <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>${VERSION}</version></dependency>
@@ -80,26 +78,13 @@ export async function startKafka(): Promise<Kafka> {
   const signalAll = (signal: NodeJS.Signals): void => {
     for (const broker of brokers) signalProgram(broker, signal);
   };
-  const cpuUs = (): number => brokers.reduce((sum, broker) => sum + cpuUsOf(broker), 0);
   return {
     addresses: NODE_IDS.map(clientAddress),
-    async meter(work) {
-      const beforeUs = cpuUs();
-      const { count, figures } = await work();
-      return { ...figures, [cpuLabel("record")]: (cpuUs() - beforeUs) / count };
-    },
+    meter: cpuMeter(brokers, "record"),
     suspend: () => signalAll("SIGSTOP"),
     async resume() {
       signalAll("SIGCONT");
       await sleep(RESUME_MS);
     },
   };
-}
-
-/** NaN on systems without `/proc`. */
-function cpuUsOf({ pid }: Program): number {
-  const file = `/proc/${pid}/stat`;
-  // User and system time are the fields 11 and 12 after the name, which may contain spaces.
-  const fields = existsSync(file) ? readFileSync(file, "latin1").split(") ")[1]?.split(" ") : undefined;
-  return TICK_US * (Number(fields?.[11]) + Number(fields?.[12]));
 }
