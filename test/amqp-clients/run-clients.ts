@@ -1,25 +1,10 @@
 /** The command `npm run test:amqp`. The README of this folder describes it. */
-import { condaPackage, goDriver, installation, nodePackages, ownDependency, pythonPackages } from "../support/outside-clients/installation.js";
+import { condaPackage, goDriver, mavenJars, nodePackages, ownDependency, pythonPackages } from "../support/outside-clients/installation.js";
 import { runSuites } from "../support/outside-clients/run-suites.js";
 import { sourceOf } from "./source-of.js";
 
 const NEST = "12.6.3";
-
-/** Downloads the jars of a profile of pom.xml, and compiles these programs. */
-const jars = (name: string, version: string, ...programs: string[]) =>
-  installation({
-    name,
-    version,
-    tools: ["java", "javac", "mvn"],
-    sources: ["java/pom.xml", ...programs].map(sourceOf),
-    commands: (folder) => [
-      [
-        ...["mvn", "-q", "-B", "-f", sourceOf("java/pom.xml"), "dependency:copy-dependencies", `-P${name}`, `-Dclient.version=${version}`],
-        ...[`-DoutputDirectory=${folder}`, `-DmarkersDirectory=${folder}`],
-      ],
-      ...programs.map((program) => ["javac", "-proc:none", "-cp", "*", "-d", ".", sourceOf(program)]),
-    ],
-  });
+const POM = sourceOf("java/pom.xml");
 
 await runSuites("AMQP", import.meta.url, {
   amqplib: [ownDependency("amqplib"), "amqplib"],
@@ -27,8 +12,8 @@ await runSuites("AMQP", import.meta.url, {
   pika: [pythonPackages("pika==1.5.2"), "pika"],
   "aio-pika": [pythonPackages("aio-pika==10.2.1"), "aio-pika"],
   celery: [pythonPackages("celery==5.7.0"), "celery"],
-  spring: [jars("spring-rabbit", "4.1.0", "java/SpringDriver.java"), "spring"],
-  "perf-test": [jars("perf-test", "2.22.1"), "perf-test"],
+  spring: [mavenJars(POM, "spring-rabbit", "4.1.0", sourceOf("java/SpringDriver.java")), "spring"],
+  "perf-test": [mavenJars(POM, "perf-test", "2.22.1"), "perf-test"],
   "amqp091-go": [goDriver(sourceOf("go"), "amqp091-go", "-tags", "integration", "github.com/rabbitmq/amqp091-go"), "amqp091-go"],
   rabbitmq: [condaPackage("rabbitmq-server", "4.2.5"), "rabbitmq"],
 });

@@ -4,20 +4,22 @@ import net from "node:net";
 export class TcpProxy {
   readonly #server: net.Server;
   readonly #pairs = new Set<readonly [net.Socket, net.Socket]>();
-  readonly #targetPort: number;
+  readonly #targetPorts: readonly number[];
+  #target = 0;
   #frozen = false;
   #refusing = false;
   #isLosingAnswers = false;
   #isHoldingAnswers = false;
   #cut: { bytesLeft: number; readonly reached: () => void } | undefined;
 
-  private constructor(targetPort: number) {
-    this.#targetPort = targetPort;
+  private constructor(targetPorts: readonly number[]) {
+    this.#targetPorts = targetPorts;
     this.#server = net.createServer({ allowHalfOpen: false }, (socket) => this.#accept(socket));
   }
 
-  static async start(targetPort: number): Promise<TcpProxy> {
-    const proxy = new TcpProxy(targetPort);
+  /** With several ports it is a load balancer, which moves on to the next port when one refuses a connection. */
+  static async start(...targetPorts: readonly number[]): Promise<TcpProxy> {
+    const proxy = new TcpProxy(targetPorts);
     await new Promise<void>((resolve) => proxy.#server.listen(0, "127.0.0.1", resolve));
     return proxy;
   }
@@ -101,7 +103,10 @@ export class TcpProxy {
       client.resetAndDestroy();
       return;
     }
-    const server = net.connect(this.#targetPort, "127.0.0.1");
+    const target = this.#target;
+    const server = net.connect(this.#targetPorts[target] ?? 0, "127.0.0.1").on("error", ({ code }: NodeJS.ErrnoException) => {
+      if (code === "ECONNREFUSED") this.#target = (target + 1) % this.#targetPorts.length;
+    });
     const pair = [client, server] as const;
     this.#pairs.add(pair);
     const end = (): void => {

@@ -66,6 +66,22 @@ export function nodePackages(...packages: readonly string[]): Installation {
   return installation({ name, version, tools: ["npm"], commands: () => [command] });
 }
 
+/** Downloads the jars of the profile `name` of a pom.xml, and compiles these programs. */
+export const mavenJars = (pom: string, name: string, version: string, ...programs: readonly string[]): Installation =>
+  installation({
+    name,
+    version,
+    tools: ["java", "javac", "mvn"],
+    sources: [pom, ...programs],
+    commands: (folder) => [
+      [
+        ...["mvn", "-q", "-B", "-f", pom, "dependency:copy-dependencies", `-P${name}`, `-Dclient.version=${version}`],
+        ...[`-DoutputDirectory=${folder}`, `-DmarkersDirectory=${folder}`],
+      ],
+      ...programs.map((program) => ["javac", "-proc:none", "-cp", "*", "-d", ".", program]),
+    ],
+  });
+
 /** Builds the executable `driver` from the folder `name` of a Go module, and `tests` with the arguments `tested` of `go test`. The version is that of go.mod. */
 export function goDriver(module: string, name: string, ...tested: readonly string[]): Installation {
   const sources = [join(module, "go.mod"), join(module, name, "main.go")] as const;

@@ -1,0 +1,19 @@
+import { join } from "node:path";
+import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
+import { survivalTest } from "./survive.js";
+
+/** Only the debug output reports acknowledgements. */
+function translate(line: string): string[] {
+  if (line.includes("received CONNACK (0)")) return ["connected"];
+  if (line.includes("received SUBACK")) return ["subscribed"];
+  if (/received PUB(ACK|COMP)/.test(line)) return ["acked"];
+  return line.startsWith("read ") ? [line] : [];
+}
+
+survivalTest((stage, title, [role, port, version, qos, name, clientId]) => {
+  const [program, ...own] = role === "publish" ? (["mosquitto_pub", "--stdin-line"] as const) : (["mosquitto_sub", "-F", "read %p"] as const);
+  const session = ["--id", clientId, "--disable-clean-session", "-V", version === "5" ? "5" : "311"];
+  const flags = ["--host", "127.0.0.1", "--port", port, ...session, "--qos", qos, "--topic", name, "--debug", ...own];
+  // Without stdbuf, the debug output stays in a buffer.
+  return stage.start(title, ["stdbuf", "-oL", join(CLIENT_FOLDER, "bin", program), ...flags], { translate });
+});

@@ -1,0 +1,41 @@
+"""paho-mqtt as a client of ../ledger.ts."""
+import sys
+
+from paho.mqtt.client import CallbackAPIVersion, Client, MQTTv5
+from paho.mqtt.packettypes import PacketTypes
+from paho.mqtt.properties import Properties
+
+role, port, version, qos, name, client_id = sys.argv[1:]
+must_subscribe = role == "subscribe"
+
+
+def on_connect(client, userdata, flags, reason, properties):
+    print(reason if reason.is_failure else "connected")
+    if must_subscribe and not reason.is_failure:
+        client.subscribe(name, int(qos))
+
+
+def on_subscribe(*_):
+    global must_subscribe
+    must_subscribe = False
+    print("subscribed")
+
+
+if version == "5":
+    session = Properties(PacketTypes.CONNECT)
+    session.SessionExpiryInterval = 3600
+    client = Client(CallbackAPIVersion.VERSION2, client_id, protocol=MQTTv5)
+    client.connect_async("127.0.0.1", int(port), clean_start=False, properties=session)
+else:
+    client = Client(CallbackAPIVersion.VERSION2, client_id, clean_session=False)
+    client.connect_async("127.0.0.1", int(port))
+
+client.on_connect = on_connect
+client.on_subscribe = on_subscribe
+client.on_publish = lambda client, userdata, mid, reason, properties: print(reason if reason.is_failure else "acked")
+client.on_message = lambda client, userdata, message: print("read", message.payload.decode())
+client.reconnect_delay_set(0.2, 0.2)
+client.loop_start()
+
+for line in sys.stdin:
+    client.publish(name, line.strip(), int(qos))
