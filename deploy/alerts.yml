@@ -386,6 +386,39 @@ groups:
           effect: Consumers and workers get no later records of its partitions until it ends.
           first_step: Run `quire transaction list`, which names the program and the partitions, then `quire transaction abort ID`. If that fails, run `quire cluster status`.
 
+  - name: quire-mqtt
+    interval: 5s
+    rules:
+      - alert: QuireMqttMessagesLost
+        expr: sum by (cluster, reason) (increase(quire_mqtt_dropped_total{reason!~"message_expired|session_ended|denied"}[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Brokers dropped MQTT messages ({{ $labels.reason }})
+          cause: Retention, a limit or the expiry of a session has removed messages before their delivery.
+          effect: Some subscribers never get these messages.
+          first_step: Run `quire cluster status`, which names the remedy for each reason.
+
+      - alert: QuireMqttCoordinatorFull
+        expr: max by (cluster) (quire_mqtt_coordinator_used_ratio) >= 0.8
+        labels:
+          severity: warning
+        annotations:
+          summary: An MQTT coordinator is {{ $value | humanizePercentage }} full
+          cause: There are too many sessions, subscriptions or wills, often because clients choose a new id for each lasting session.
+          effect: A full coordinator refuses new sessions and subscriptions.
+          first_step: Delete unused sessions, which `quire mqtt clients --state offline` lists, and lower `mqtt.sessionExpiryMsMax`.
+
+      - alert: QuireMqttOutboxStuck
+        expr: max by (cluster) (quire_mqtt_outbox_oldest_seconds) >= 30
+        labels:
+          severity: warning
+        annotations:
+          summary: MQTT wills or messages with QoS 2 have waited {{ $value | humanizeDuration }} for their topic
+          cause: A mapped topic accepts no records.
+          effect: Wills are late, and publishers get no acknowledgement.
+          first_step: Check that the topics of `quire mqtt mappings` have leaders, enough replicas and disk space.
+
   - name: quire-security
     interval: 5s
     rules:

@@ -140,6 +140,7 @@ export const REASONS = {
   SCHEMA_NOT_FOUND: row("NOT_FOUND", "never", "subject version"),
   BROKER_NOT_FOUND: row("NOT_FOUND", "never", "nodeId"),
   CONNECTION_NOT_FOUND: row("NOT_FOUND", "never", "id"),
+  SESSION_NOT_FOUND: row("NOT_FOUND", "never", "clientId"),
   VHOST_NOT_FOUND: row("NOT_FOUND", "never", "vhost"),
   EXCHANGE_NOT_FOUND: row("NOT_FOUND", "never", "vhost name"),
   POLICY_NOT_FOUND: row("NOT_FOUND", "never", "vhost name"),

@@ -14,6 +14,20 @@ export type {
 } from "../base/connections/connection-description.js";
 export { QuireError, type Reason } from "../base/errors.js";
 export type { Filter } from "../base/filters/filter.js";
+export type {
+  MqttClient,
+  MqttClientDetail,
+  MqttCounts,
+  MqttGaps,
+  MqttMessage,
+  MqttOrder,
+  MqttSelection,
+  MqttSharedGroup,
+  MqttSharedGroupDetail,
+  MqttSubscription,
+  MqttSummary,
+  MqttTotals,
+} from "../base/mqtt/descriptions.js";
 export type { ChangedMappings as ChangedMqttMappings, Mapping as MqttMapping, MappingTable as MqttMappings } from "../base/mqtt/mapping.js";
 export type { AcksName, CompressionName } from "../base/records/record-batch.js";
 export type { AmqpAdmin, AmqpPageOptions, ImportDefinitionsOptions, ListAmqpOptions } from "./admin/amqp.js";
@@ -31,6 +45,7 @@ export type {
 export type { GroupOptions, Groups, ResetGroupOptions, ResetPartition } from "./admin/groups.js";
 export type { BrokerLoad, BrokerProgress, MoveDescription, MoveList, MovePlan, MoveTotals, PartitionTarget, PlannedMove } from "./admin/move-description.js";
 export type { MqttAdmin, MqttMapOptions, MqttMappingsRequest } from "./admin/mqtt.js";
+export type { MqttClientsOptions, MqttGroupsOptions, MqttPage, MqttRetainedOptions, MqttRetainedPage } from "./admin/mqtt-lists.js";
 export type { MqttMappingRequest, MqttPlace } from "./admin/mqtt-mappings.js";
 export type { MoveSelection, Operations, PlanOptions, RemovalOptions, SuccessorOption, WaitOptions } from "./admin/operations.js";
 export type { CreateTokenOptions, CreateUserOptions, RuleOptions, Security, UpdateUserOptions } from "./admin/security.js";

@@ -35,6 +35,7 @@ import { followBrokers } from "./follow-brokers.js";
 import { handOverAll } from "./hand-over.js";
 import { Listeners } from "./listeners.js";
 import { addMoveGauges } from "./move-gauges.js";
+import { addMqttMetrics } from "./mqtt-metrics.js";
 import { addPartitionGauges } from "./partition-gauges.js";
 import { raiseDataFormat } from "./raise-data-format.js";
 import { recordCodec } from "./record-codec.js";
@@ -81,6 +82,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   addMoveGauges(metrics, view, controlPlane.controller);
   addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });
   addAmqpMetrics(metrics, routing, () => statistics.own.latest()?.queues ?? []);
+  addMqttMetrics(metrics, routing);
   addBrokerGauges(context, { view, replicas, network, dataPlane, clientServer });
   return {
     metadata,

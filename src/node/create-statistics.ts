@@ -66,6 +66,7 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
     kafkaLags: new KafkaGroupLags({ groups: dataPlane.kafkaGroups, view, lagsAt: (offsets) => lagsAt(routing, offsets), clock }),
     queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, clock }),
     heldSchedules: () => dataPlane.queues.heldSchedules,
+    mqtt: () => routing.mqtt.operator.local.report(),
     incomplete: new IncompleteReplicas(view, clock),
     followerDelays: durations.followerDelays,
     resources,

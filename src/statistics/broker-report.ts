@@ -2,6 +2,7 @@
  * The statistics that a broker reports about itself and about the partitions that it leads. Other brokers receive them as `ReportStatisticsResponse` and
  * `ReportPartitionsResponse` (peer.proto), whose decoded form is the same.
  */
+import type { MqttReport } from "../base/mqtt/losses.js";
 import type { HeldSchedule } from "../broker/queues/queues-port.js";
 import type { Traffic } from "./traffic.js";
 
@@ -56,6 +57,8 @@ export interface BrokerReport extends ResourceReport, SecurityReport {
   readonly queues: readonly QueueGroupReport[];
   /** Some of the held schedules in the partitions that the broker leads. */
   readonly heldSchedules?: readonly HeldSchedule[];
+  /** Null from a release without MQTT. */
+  readonly mqtt?: MqttReport | null;
   /** All other brokers, as the replication to them shows. */
   readonly followers: readonly FollowerReport[];
 }

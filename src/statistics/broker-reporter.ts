@@ -1,5 +1,6 @@
 import { QuireError } from "../base/errors.js";
 import type { NodeId } from "../base/ids.js";
+import type { MqttReport } from "../base/mqtt/losses.js";
 import type { Clock } from "../base/ports.js";
 import { isInternalTopic } from "../base/topics/coordinator-topic.js";
 import { runSliced, type Sliced } from "../broker/groups/sliced.js";
@@ -25,6 +26,7 @@ export interface BrokerReporterOptions {
   readonly kafkaLags?: KafkaGroupLags;
   readonly queues: QueueMeter;
   readonly heldSchedules?: () => readonly HeldSchedule[];
+  readonly mqtt?: () => MqttReport;
   readonly incomplete: IncompleteReplicas;
   readonly followerDelays: FollowerDelays;
   readonly resources: ResourceMeter;
@@ -153,6 +155,7 @@ export class BrokerReporter {
       kafkaGroups: kafkaLags.groups,
       queues: queues.map((queue) => queue.report),
       heldSchedules: this.#options.heldSchedules?.().slice(0, HELD_SCHEDULES_MAX) ?? [],
+      mqtt: this.#options.mqtt?.() ?? null,
       followers,
     };
     this.#latest = { report, lags: measured, kafkaLags, queues };

@@ -165,6 +165,14 @@ export const amqpService = service<AmqpService>("quire.v1.AmqpService");
 export type MqttService = {
   readonly ListMqttMappings: UnaryMethod<messages.Empty, mqtt.ListMqttMappingsResponse>;
   readonly SetMqttMappings: UnaryMethod<mqtt.SetMqttMappingsRequest, mqtt.SetMqttMappingsResponse>;
+  readonly GetMqttSummary: UnaryMethod<messages.Empty, mqtt.GetMqttSummaryResponse>;
+  readonly ListMqttClients: UnaryMethod<mqtt.ListMqttClientsRequest, mqtt.ListMqttClientsResponse>;
+  readonly GetMqttClient: UnaryMethod<mqtt.GetMqttClientRequest, mqtt.GetMqttClientResponse>;
+  readonly DeleteMqttSession: UnaryMethod<mqtt.DeleteMqttSessionRequest, messages.Empty>;
+  readonly ListMqttSharedGroups: UnaryMethod<mqtt.ListMqttSharedGroupsRequest, mqtt.ListMqttSharedGroupsResponse>;
+  readonly GetMqttSharedGroup: UnaryMethod<mqtt.GetMqttSharedGroupRequest, mqtt.GetMqttSharedGroupResponse>;
+  readonly ListMqttRetained: UnaryMethod<mqtt.ListMqttRetainedRequest, mqtt.ListMqttRetainedResponse>;
+  readonly DeleteMqttRetained: UnaryMethod<mqtt.DeleteMqttRetainedRequest, mqtt.DeleteMqttRetainedResponse>;
 };
 export const mqttService = service<MqttService>("quire.v1.MqttService");
 

@@ -88,6 +88,13 @@ const requests: Readonly<Record<string, object>> = {
   "QueueService.SetSchedule": { schedule: { topic: queue.topic, name: "yearly", cron: "0 0 29 2 *", time_zone: "UTC", value: Buffer.from("v") } },
   "QueueService.ListSchedules": { topic: queue.topic, page_size: 10, page_token: "" },
   "MqttService.SetMqttMappings": { mappings: [{ filter: "a/#", topic: TOPIC }] },
+  "MqttService.ListMqttClients": {},
+  "MqttService.GetMqttClient": { client_id: "none" },
+  "MqttService.DeleteMqttSession": { client_id: "none" },
+  "MqttService.ListMqttSharedGroups": {},
+  "MqttService.GetMqttSharedGroup": { filter: "$share/none/a" },
+  "MqttService.ListMqttRetained": {},
+  "MqttService.DeleteMqttRetained": { filter: "none/#" },
   "TransactionService.RegisterProducer": { timeout_ms: 1_000, description: "" },
   "TransactionService.Transact": { topics: [{ topic: TOPIC, partition: 0, records: [{ value: Buffer.from("v") }] }] },
   "StatisticsService.ListTopicStatistics": { page_size: 10, page_token: "", contains: "", order: 2 },
@@ -124,10 +131,10 @@ const UNCHECKED = [
   // Keys are any bytes, and so are their patterns. Any character can separate their levels.
   /(^|\.)filter\.(key|separator)$/,
   // Filters are nearly any text, and a request that changes nothing may have any version.
-  /^(mappings\[0\]\.filter|expected_version)$/,
+  /^(mappings\[0\]\.filter|filter|expected_version)$/,
   // Ignored outside of `Records`; a set of bits that later clients may extend; any text.
   /(\.raw_key|^(add\.)?kafka_compressions|^kafka_group)$/,
-  /^(name_prefix|contains|((topics\[0\]\.)?records\[0\]|schedule)\.headers\[0\]\.key|schedule\.(next_ms|problem))$/,
+  /^(name_prefix|contains|user|((topics\[0\]\.)?records\[0\]|schedule)\.headers\[0\]\.key|schedule\.(next_ms|problem))$/,
 ];
 
 const SET_BY_BROKER = /^topic\.(partition_states|amqp_queue)/;
@@ -244,7 +251,10 @@ for (const [name, valid] of Object.entries(requests)) {
     assert.ok(first !== undefined);
     // The request itself must be valid, except that its object may not exist. Otherwise its error would hide those of
     // the changed fields.
-    assert.match(await outcomeOnLeader(first, method, valid), /^(ok|TOPIC_NOT_FOUND|SUBSCRIPTION_NOT_FOUND|GROUP_NOT_FOUND|NOT_COORDINATOR)$/);
+    assert.match(
+      await outcomeOnLeader(first, method, valid),
+      /^(ok|TOPIC_NOT_FOUND|SUBSCRIPTION_NOT_FOUND|GROUP_NOT_FOUND|SESSION_NOT_FOUND|NOT_COORDINATOR)$/,
+    );
     const before = await endOf(first);
     let written = 0;
     let unknown = 0;

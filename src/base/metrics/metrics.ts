@@ -1,3 +1,4 @@
+import { mqttMetrics } from "./mqtt-metrics.js";
 import { topicMetrics } from "./topic-metrics.js";
 
 interface Metric {
@@ -340,6 +341,7 @@ export const metrics = {
     labels: [],
     help: "AMQP connections whose publishes are blocked, by a full disk or a long wait.",
   },
+  ...mqttMetrics,
   quire_feeds: {
     type: "gauge",
     labels: [],

@@ -26,3 +26,39 @@ export type DropReason = (typeof DROP_REASONS)[number];
 
 /** Counts and logs dropped messages. `about` has fields for the log. */
 export type CountDropped = (reason: DropReason, count: number, about?: object) => void;
+
+interface Explanation {
+  readonly cause: string;
+  /** Absent if a client or an administrator has asked for the drop, which is then no problem. */
+  readonly remedy?: string;
+}
+
+const FIND = "Find the clients with `quire mqtt clients --sort lost`";
+
+const EXPLANATIONS: Readonly<Record<string, Explanation>> = {
+  retention: { cause: "their records were removed before the delivery", remedy: `${FIND}, and delete unused sessions or keep the records longer` },
+  backlog_limit: { cause: "the backlogs of a coordinator reached their limit", remedy: `${FIND}, and delete unused sessions` },
+  slow_subscriber: { cause: "subscribers read too slowly", remedy: `${FIND} or in the logs; use lasting sessions with QoS 1, or raise \`mqtt.queuedMax\`` },
+  session_expired: { cause: "sessions expired with a backlog", remedy: "If these clients return, raise their session expiry and `mqtt.sessionExpiryMsMax`" },
+  session_ended: { cause: "sessions or subscriptions were ended with a backlog" },
+  message_expired: { cause: "they expired, as their publishers had asked" },
+  too_large: { cause: "they exceeded the Maximum Packet Size of subscribers", remedy: `${FIND}, and raise their limit or publish smaller messages` },
+  denied: { cause: "access rules forbade the delivery or the will" },
+  refused: { cause: "wills or messages with QoS 0 could not be stored", remedy: "Look for `dropped MQTT messages` in the logs, which name the clients" },
+  foreign_record: { cause: "their keys are no names that are mapped to their topic", remedy: "Check the keys with `quire mqtt mappings --name KEY`" },
+  retained_limit: { cause: "a partition had no room to retain them", remedy: "Run `quire mqtt delete-retained`, or map the names to more partitions" },
+} satisfies Record<DropReason, Explanation>;
+
+export const explainDrop = (reason: string): Explanation => EXPLANATIONS[reason] ?? { cause: "a newer release knows the reason" };
+
+export const isRequested = (reason: DropReason): boolean => explainDrop(reason).remedy === undefined;
+
+/** What may need attention in a broker's part of MQTT. */
+export interface MqttReport {
+  /** The recent losses that nobody has asked for. */
+  readonly losses: readonly { readonly reason: string; readonly count: number }[];
+  /** The used share of the fullest coordinator's room for sessions. */
+  readonly fullness: number;
+  /** The age of the oldest message in an outbox, or 0. */
+  readonly outboxWaitMs: number;
+}

@@ -91,6 +91,15 @@ const amqpCommands: Commands = {
 };
 
 const mqttCommands: Commands = {
+  status: async () => (await import("../commands/mqtt-sessions.js")).mqttStatusCommand,
+  clients: async () => (await import("../commands/mqtt-sessions.js")).mqttClientsCommand,
+  client: async () => (await import("../commands/mqtt-sessions.js")).mqttClientCommand,
+  "delete-session": async () => (await import("../commands/mqtt-sessions.js")).mqttDeleteSessionCommand,
+  groups: async () => (await import("../commands/mqtt-sessions.js")).mqttGroupsCommand,
+  group: async () => (await import("../commands/mqtt-sessions.js")).mqttGroupCommand,
+  retained: async () => (await import("../commands/mqtt-retained.js")).mqttRetainedCommand,
+  message: async () => (await import("../commands/mqtt-retained.js")).mqttMessageCommand,
+  "delete-retained": async () => (await import("../commands/mqtt-retained.js")).mqttDeleteRetainedCommand,
   mappings: async () => (await import("../commands/mqtt-mappings.js")).mqttMappingsCommand,
   map: async () => (await import("../commands/mqtt-mappings.js")).mqttMapCommand,
   unmap: async () => (await import("../commands/mqtt-mappings.js")).mqttUnmapCommand,
@@ -189,7 +198,7 @@ const commands: Commands = {
   schema: async (args) => commandGroup("schema", "Keep schemas, and check their changes", await load("schema", schemaCommands, args)),
   transaction: async (args) => commandGroup("transaction", "Show and abort open transactions", await load("transaction", transactionCommands, args)),
   amqp: async (args) => commandGroup("amqp", "Import RabbitMQ's definitions; show and change exchanges and queues", await load("amqp", amqpCommands, args)),
-  mqtt: async (args) => commandGroup("mqtt", "Map MQTT names to topics", await load("mqtt", mqttCommands, args)),
+  mqtt: async (args) => commandGroup("mqtt", "Manage MQTT sessions, retained messages and mappings", await load("mqtt", mqttCommands, args)),
   connection: async (args) => commandGroup("connection", "Show and close the connections of clients", await load("connection", connectionCommands, args)),
   cluster: async (args) => commandGroup("cluster", "Show and rebalance the cluster, and finish an upgrade", await load("cluster", clusterCommands, args)),
   broker: async (args) => commandGroup("broker", "Drain, remove and replace brokers", await load("broker", brokerCommands, args)),

@@ -1,4 +1,4 @@
-/** The problems of security and of placement that `quire cluster status` shows. They never change its exit code, because scripts wait for it between restarts. */
+/** The problems of security, placement and MQTT that `quire cluster status` shows. They never change its exit code, because scripts wait for it between restarts. */
 import type { Problem, Quire } from "../../client/index.js";
 
 export type SecurityWarning = Pick<Problem, "kind" | "summary" | "remedy">;
@@ -13,7 +13,9 @@ export async function securityWarnings(quire: Quire): Promise<SecurityWarning[]>
     .statistics()
     .cluster({ timeoutMs: STATISTICS_MS_MAX })
     .catch(() => undefined);
-  return (statistics?.problems ?? []).filter(({ kind }) => KINDS.includes(kind)).map(({ kind, summary, remedy }) => ({ kind, summary, remedy }));
+  return (statistics?.problems ?? [])
+    .filter(({ kind }) => KINDS.includes(kind) || kind.startsWith("MQTT_"))
+    .map(({ kind, summary, remedy }) => ({ kind, summary, remedy }));
 }
 
 export const warningLine = ({ summary, remedy }: SecurityWarning): string => `Warning: ${summary}. ${remedy}.`;

@@ -1,12 +1,25 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
+import type { MqttClient, MqttClientDetail, MqttMessage, MqttSharedGroup, MqttSharedGroupDetail, MqttSummary } from "../../base/mqtt/descriptions.js";
 import type { ChangedMappings, MappingTable } from "../../base/mqtt/mapping.js";
+import { nameProblem } from "../../base/mqtt/names.js";
+import { shown } from "../../base/shown.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { mqttService } from "../../wire/services.js";
 import type { CallLimits, Calls } from "../connection/calls.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import { checkNames, checkNumber } from "../options/option-checks.js";
+import {
+  checkText,
+  listRequest,
+  type MqttClientsOptions,
+  type MqttGroupsOptions,
+  type MqttPage,
+  type MqttRetainedOptions,
+  type MqttRetainedPage,
+  plain,
+} from "./mqtt-lists.js";
 import { checkMapping, type MqttMappingRequest, type MqttPlace, placeOf, tableFrom, withMapping, withoutMapping } from "./mqtt-mappings.js";
 
 export interface MqttMapOptions extends CallLimits, Pick<MqttMappingRequest, "partitions"> {
@@ -35,6 +48,76 @@ export class MqttAdmin {
   constructor(calls: Calls, options: ClientOptions) {
     this.#calls = calls;
     this.#options = options;
+  }
+
+  /** Returns the totals of the cluster. Those of large fleets can be a few seconds old. */
+  async summary(callLimits: CallLimits = {}): Promise<MqttSummary> {
+    return plain(await this.#read(mqttService.GetMqttSummary, {}, callLimits));
+  }
+
+  /** Returns a page of the sessions, online and offline. */
+  async clients(options: MqttClientsOptions = {}): Promise<MqttPage<MqttClient>> {
+    const request = listRequest("clients", options, ["contains", "order", "user", "state", "nodeId"]);
+    const { clients, nextPageToken, ...rest } = await this.#read(mqttService.ListMqttClients, request, options);
+    return { items: clients.map(plain), next: nextPageToken || undefined, ...rest };
+  }
+
+  /** Returns a session with its subscriptions and will. @throws QuireError SESSION_NOT_FOUND */
+  async client(clientId: string, callLimits: CallLimits = {}): Promise<MqttClientDetail> {
+    const { client, filters, will, ...rest } = await this.#read(mqttService.GetMqttClient, { clientId: checkText("clientId", clientId) }, callLimits);
+    return plain({ ...(client as MqttClient), filters: filters.map(plain), ...(will && { will: plain(will) }), ...rest });
+  }
+
+  /**
+   * Closes the session's connection, sends its will, and discards its subscriptions and backlog. If an answer is lost, the repeated request may also delete a
+   * session that the client has begun meanwhile.
+   *
+   * @throws QuireError SESSION_NOT_FOUND
+   */
+  async deleteSession(clientId: string, callLimits: CallLimits = {}): Promise<void> {
+    let mayBeDeleted = false;
+    try {
+      await this.#change(mqttService.DeleteMqttSession, { clientId: checkText("clientId", clientId) }, callLimits, () => (mayBeDeleted = true));
+    } catch (error) {
+      if (!(mayBeDeleted && error instanceof QuireError && error.reason === "SESSION_NOT_FOUND")) throw error;
+    }
+  }
+
+  /** Returns a page of the groups of shared subscriptions. */
+  async sharedGroups(options: MqttGroupsOptions = {}): Promise<MqttPage<MqttSharedGroup>> {
+    const request = listRequest("sharedGroups", options, ["contains", "order"]);
+    const { groups, nextPageToken, ...rest } = await this.#read(mqttService.ListMqttSharedGroups, request, options);
+    return { items: groups, next: nextPageToken || undefined, ...rest };
+  }
+
+  /** Returns the group of `$share/GROUP/FILTER` with its members. @throws QuireError GROUP_NOT_FOUND */
+  async sharedGroup(filter: string, callLimits: CallLimits = {}): Promise<MqttSharedGroupDetail> {
+    const { group, clients } = await this.#read(mqttService.GetMqttSharedGroup, { filter: checkText("filter", filter) }, callLimits);
+    return { ...(group as MqttSharedGroup), clients: clients.map(plain) };
+  }
+
+  /** Returns a page of retained messages, by partition and then by name. @throws QuireError INVALID_NAME; CONFLICT if the mappings change between pages */
+  async retained(options: MqttRetainedOptions = {}): Promise<MqttRetainedPage> {
+    const request = listRequest("retained", options, ["filter", "payloadBytesMax"]);
+    const { messages, nextPageToken } = await this.#read(mqttService.ListMqttRetained, request, options);
+    return { items: messages.map(plain), next: nextPageToken || undefined };
+  }
+
+  /** Returns the retained message of a name, or undefined. @throws QuireError INVALID_NAME */
+  async retainedMessage(name: string, options: CallLimits & Pick<MqttRetainedOptions, "payloadBytesMax"> = {}): Promise<MqttMessage | undefined> {
+    const problem = nameProblem(checkText("name", name));
+    if (problem !== undefined) throw new QuireError("INVALID_NAME", `the name ${shown(name)} ${problem}; give one name, without wildcards`);
+    for (let after: string | undefined; ; ) {
+      const { items, next } = await this.retained({ ...options, filter: name, after });
+      if (items.length > 0 || next === undefined) return items[0];
+      if (next === after) throw new QuireError("NOT_READY", "retained messages are moving after a change of the mappings; try again");
+      after = next;
+    }
+  }
+
+  /** Deletes the retained messages that match, without telling subscribers. Returns their number, which a failover can make too low. */
+  async deleteRetained(filter: string, callLimits: CallLimits = {}): Promise<number> {
+    return (await this.#change(mqttService.DeleteMqttRetained, { filter: checkText("filter", filter) }, callLimits)).deleted;
   }
 
   /** Returns the mappings from filters to topics. The first match wins, and other names go to the topic `mqtt`. */
@@ -89,9 +172,9 @@ export class MqttAdmin {
   }
 
   /** The request must be idempotent. */
-  #change<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>, given: CallLimits): Promise<Response> {
+  #change<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>, given: CallLimits, onRepeated = () => {}): Promise<Response> {
     const { timeoutMs = this.#options.adminTimeoutMs, signal } = given;
-    return this.#calls.callUpgraded(method, request, { timeoutMs, ...(signal && { signal }) }, () => {}).catch(explainUnsupported);
+    return this.#calls.callUpgraded(method, request, { timeoutMs, ...(signal && { signal }) }, onRepeated).catch(explainUnsupported);
   }
 }
 

@@ -15,6 +15,7 @@ import { sendJson, toJson } from "./json-answer.js";
 import { addressOf } from "./login/browser-connection.js";
 import { Scrapers } from "./login/scrapers.js";
 import { Visitors } from "./login/visitors.js";
+import { mqttRoutes } from "./mqtt-routes.js";
 import { playgroundRoutes } from "./playground/playground-routes.js";
 import { queueRoutes } from "./queue-routes.js";
 import { readRoutes } from "./read-routes.js";
@@ -89,6 +90,7 @@ class ClusterConsoleApi implements ConsoleApi {
       ...transactionRoutes,
       ...connectionRoutes,
       ...amqpRoutes,
+      ...mqttRoutes,
       ...(options.playground === undefined ? [] : playgroundRoutes(options.playground, clock)),
     ];
   }

@@ -18,6 +18,11 @@
  * | `GET /connections?contains=&order=&after=&pageSize=` | `ConnectionPage` of the client |
  * | `GET /amqp` | `AmqpAnswer` |
  * | `GET /amqp/objects?kind=&vhost=&source=&contains=&order=&after=&pageSize=` | `StatisticsPage` of the client's `AmqpObjects[kind]` |
+ * | `GET /mqtt`, `GET /mqtt/mappings`, `GET /mqtt/group?filter=` | `MqttSummary`, `MqttMappings` and `MqttSharedGroupDetail` of the client |
+ * | `GET /mqtt/clients?state=&contains=&order=&after=&pageSize=` (also `/groups`, without `state`) | `MqttPage` of the client |
+ * | `GET /mqtt/client?id=` | `MqttClientAnswer` |
+ * | `GET /mqtt/retained?filter=&after=`, `GET /mqtt/message?name=` | `MqttRetainedAnswer`, `ShownMqttMessage` |
+ * | `POST /mqtt/delete-session` with `{ id }`, `POST /mqtt/delete-retained` with `{ filter }` | `{}`, `CountAnswer` |
  * | `GET /history?cluster=true` or `?nodeId=` or `?topic=` or `?group=` or `?topic=&queue=`, with `&durationMs=` | `History` |
  * | `GET /topics/:topic/records?…` (the fields of `RecordQuery`) | lines of `SearchLine`, as the search goes on; ends when the browser cancels the request |
  * | `GET /topics/:topic/records/:partition/:offset` | `WholeRecord` |
@@ -41,7 +46,16 @@
  * login and logout. All requests but the first three get 401 if their session has ended, or if they have none and `auth.mode` is required.
  */
 import type { AccessRule } from "../../base/access/access.js";
-import type { AmqpObjects, ClusterStatistics, JobDescription, PartitionStatistics, ScheduleDescription, TopicDescription } from "../../client/index.js";
+import type {
+  AmqpObjects,
+  ClusterStatistics,
+  JobDescription,
+  MqttClientDetail,
+  MqttMessage,
+  PartitionStatistics,
+  ScheduleDescription,
+  TopicDescription,
+} from "../../client/index.js";
 import type { ConsoleSecurity } from "../console-security.js";
 import type { PlaygroundAction, PlaygroundBroker } from "../playground.js";
 
@@ -240,4 +254,19 @@ export interface Acknowledgement {
   /** Absent if the record failed. */
   readonly tookMs?: number;
   readonly error?: string;
+}
+
+/** The payload is absent unless the user may read the name. */
+export interface ShownMqttMessage extends Omit<MqttMessage, "payload" | "correlationData"> {
+  readonly payload: Data | undefined;
+  readonly correlationHex: string | undefined;
+}
+
+export interface MqttClientAnswer extends Omit<MqttClientDetail, "will"> {
+  readonly will: ShownMqttMessage | undefined;
+}
+
+export interface MqttRetainedAnswer {
+  readonly items: readonly ShownMqttMessage[];
+  readonly next: string | undefined;
 }

@@ -52,6 +52,7 @@ import { commitOffsets, fetchOffsets } from "./group-offsets.js";
 import { initProducer } from "./init-producer.js";
 import { JoinStream } from "./join-stream.js";
 import { MetadataFeed } from "./metadata-feed.js";
+import * as mqtt from "./mqtt-service.js";
 import * as operations from "./operations/operations-service.js";
 import { planMoves } from "./operations/plan-moves.js";
 import { ProduceStream } from "./produce-stream.js";
@@ -266,6 +267,14 @@ export function addMqttService(server: Pick<RpcServer, "addService">, edge: Edge
   add(mqttService, {
     ListMqttMappings: reads(LOOKUP_MS, listMappings),
     SetMqttMappings: writes(ADMIN_MS, setMappings),
+    GetMqttSummary: reads(ADMIN_MS, mqtt.getMqttSummary),
+    ListMqttClients: reads(ADMIN_MS, mqtt.listMqttClients),
+    GetMqttClient: reads(ADMIN_MS, mqtt.getMqttClient),
+    DeleteMqttSession: writes(ADMIN_MS, mqtt.deleteMqttSession),
+    ListMqttSharedGroups: reads(ADMIN_MS, mqtt.listMqttSharedGroups),
+    GetMqttSharedGroup: reads(ADMIN_MS, mqtt.getMqttSharedGroup),
+    ListMqttRetained: reads(ADMIN_MS, mqtt.listMqttRetained),
+    DeleteMqttRetained: writes(ADMIN_MS, mqtt.deleteMqttRetained),
   });
 }
 

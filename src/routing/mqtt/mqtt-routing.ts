@@ -1,12 +1,12 @@
 import { setMaxListeners } from "node:events";
 import type { ProducerIds } from "../producer-ids.js";
 import type { Routing } from "../routing.js";
+import { MqttOperator } from "./admin/mqtt-operator.js";
 import { Coordinators } from "./coordinator/coordinators.js";
 import { DroppedMessages } from "./dropped-messages.js";
 import { MessageCache } from "./feed/message-cache.js";
 import { SourceRanges } from "./feed/source-ranges.js";
 import { Host } from "./host/host.js";
-import type { LeaderCalls } from "./leader-calls-port.js";
 import { LocalMappings } from "./mappings/local-mappings.js";
 import type { Mappings } from "./mappings-port.js";
 import { LineCalls } from "./pipes/line-calls.js";
@@ -16,7 +16,7 @@ import { Retained } from "./retained/retained.js";
 /** The part of routing for MQTT. Every broker has it, because any broker may lead a source or a coordinator. */
 export class MqttRouting {
   readonly lines: Lines;
-  readonly calls: LeaderCalls;
+  readonly calls: LineCalls;
   readonly dropped: DroppedMessages;
   readonly mappings: Mappings;
   readonly retained: Retained;
@@ -24,6 +24,7 @@ export class MqttRouting {
   readonly cache: MessageCache;
   readonly coordinators: Coordinators;
   readonly sessions: Host;
+  readonly operator: MqttOperator;
   readonly producerIds: ProducerIds;
   readonly #stopping = new AbortController();
 
@@ -38,6 +39,7 @@ export class MqttRouting {
     this.cache = new MessageCache(routing);
     this.coordinators = new Coordinators(routing, this.lines, this.calls);
     this.sessions = new Host(routing);
+    this.operator = new MqttOperator(routing, this.calls);
     this.producerIds = producerIds;
   }
 

@@ -3,6 +3,7 @@ import { diskProblems } from "./disk-problems.js";
 import type { Findings } from "./findings.js";
 import { groupProblems } from "./group-problems.js";
 import { replicasIncomplete } from "./incomplete-replicas.js";
+import { mqttProblems } from "./mqtt-problems.js";
 import { type Problem, severities } from "./problem.js";
 import { queueProblems } from "./queue-problems.js";
 import { scheduleProblems } from "./schedule-problems.js";
@@ -26,6 +27,7 @@ export function findProblems(findings: Findings): readonly Problem[] {
     ...groupProblems(findings),
     ...scheduleProblems(findings),
     ...queueProblems(findings),
+    ...mqttProblems(findings),
     ...securityProblems(findings),
   ];
   return all.sort((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind) || a.sinceMs - b.sinceMs);

@@ -24,6 +24,9 @@ export const severities = {
   QUEUE_KEYS_HELD: "warning",
   QUEUE_BEHIND: "warning",
   QUEUE_DEAD_LETTERS: "warning",
+  MQTT_OUTBOX_STUCK: "warning",
+  MQTT_COORDINATOR_FULL: "warning",
+  MQTT_MESSAGES_LOST: "warning",
   BROKER_INSECURE: "warning",
 } as const;
 

@@ -70,6 +70,7 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
       return json(response, path.length === 1 ? { vhosts: items } : { items, total: items.length });
     }
     if (path[0] === "connections") return json(response, options.connections);
+    if (path[0] === "mqtt") return json(response, { version: 0, mappings: [], defaultPartitions: 0 });
     const answer = readQueues(path, url.searchParams, now()) ?? read(cluster, path, url.searchParams, options);
     if (answer === undefined) json(response, { reason: "NOT_FOUND", message: `${path.at(-1)} does not exist; look into the list` }, 404);
     else json(response, answer);

@@ -332,7 +332,26 @@ const securityCases: readonly Case[] = [
   },
 ];
 
-const cases = [...clusterCases, ...brokerCases, ...groupCases, ...queueCases, ...transactionCases, ...securityCases];
+const mqttCases: readonly Case[] = [
+  {
+    claim: "lost MQTT messages, a nearly full coordinator and a stuck outbox are alerts, and expired messages are none",
+    series: {
+      'quire_mqtt_dropped_total{instance="b2",reason="retention"}': from(10, 0, 1),
+      'quire_mqtt_dropped_total{instance="b2",reason="message_expired"}': growing(1),
+      'quire_mqtt_coordinator_used_ratio{instance="b2"}': from(10, 0.7, 0.9),
+      'quire_mqtt_outbox_oldest_seconds{instance="b2"}': from(10, 5, 40),
+    },
+    notAfter: 8,
+    after: 20,
+    alerts: [
+      { alert: "QuireMqttMessagesLost", labels: { reason: "retention" }, summary: "Brokers dropped MQTT messages (retention)" },
+      { alert: "QuireMqttCoordinatorFull", summary: "An MQTT coordinator is 90% full" },
+      { alert: "QuireMqttOutboxStuck", summary: "MQTT wills or messages with QoS 2 have waited 40s for their topic" },
+    ],
+  },
+];
+
+const cases = [...clusterCases, ...brokerCases, ...groupCases, ...queueCases, ...transactionCases, ...mqttCases, ...securityCases];
 for (const { claim, series, after, notAfter, alerts } of cases) {
   test(claim, () => {
     const before: [number, ExpectedAlert[]][] = notAfter === undefined ? [] : [[notAfter, []]];

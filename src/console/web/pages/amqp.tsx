@@ -7,14 +7,12 @@ import { Page } from "../parts/page.js";
 import { PagedTable } from "../parts/paged-table.js";
 import { Loaded } from "../parts/state.js";
 import type { Column } from "../parts/table.js";
+import { Text } from "../parts/text.js";
 import { usePolled } from "../shell/polled.js";
 import { withQuery } from "../shell/requests.js";
 import { links, navigate, route } from "../shell/route.js";
 
 const POLL_MS = 5_000;
-
-/** Clients choose these texts. */
-const Text = ({ children }: { readonly children: string | undefined }) => <bdi class="client-text">{children}</bdi>;
 
 const pairs = <Item,>(title: string, of: (item: Item) => Readonly<Record<string, unknown>>): Column<Item> => ({
   title,

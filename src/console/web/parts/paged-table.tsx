@@ -27,6 +27,8 @@ interface PagedTableProps<Item, Answer> {
   readonly keyOf: (item: Item) => string;
   readonly href?: (item: Item) => string;
   readonly orderDefault: string;
+  /** Default: two seconds. */
+  readonly pollMs?: number;
   /** Returns the notes above the rows. */
   readonly warningsOf?: (answer: Answer) => readonly string[];
   /** Shown if there are no rows, and no filter. */
@@ -41,7 +43,7 @@ export function PagedTable<Item, Answer extends StatisticsPage<Item> = Statistic
   const order = query.get("order") ?? orderDefault;
   /** The tokens of the pages up to the present one. */
   const pages = useSignal<readonly string[]>([]);
-  const polled = usePolled<Answer>(withQuery(path, { contains, order, after: pages.value.at(-1), pageSize: PAGE_SIZE }), POLL_MS);
+  const polled = usePolled<Answer>(withQuery(path, { contains, order, after: pages.value.at(-1), pageSize: PAGE_SIZE }), props.pollMs ?? POLL_MS);
   const select = (changes: Readonly<Record<string, string>>): void => {
     pages.value = [];
     changeQuery(changes);

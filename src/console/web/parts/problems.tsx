@@ -6,6 +6,7 @@ import { links } from "../shell/route.js";
 import { Mark } from "./mark.js";
 
 function linkOf({ kind, group, kafka, topic, nodeId }: Problem): string {
+  if (kind.startsWith("MQTT_")) return "/mqtt";
   if (kind.startsWith("QUEUE_") && topic !== undefined && group !== undefined) return links.queue(topic, group);
   if (group !== undefined) return links.group({ group, kafka });
   if (topic !== undefined) return links.topic(topic);
@@ -16,7 +17,9 @@ function linkOf({ kind, group, kafka, topic, nodeId }: Problem): string {
 export const Problems = ({ problems, isLinked = true }: { readonly problems: readonly Problem[]; readonly isLinked?: boolean }) => (
   <ul class="problems">
     {problems.map((problem) => (
-      <li key={`${problem.kind} ${problem.nodeId} ${problem.topic} ${problem.kafka} ${problem.group}`}>
+      <li
+        key={`${problem.kind} ${problem.nodeId} ${problem.topic} ${problem.kafka} ${problem.group} ${problem.kind === "MQTT_MESSAGES_LOST" && problem.remedy}`}
+      >
         {isLinked ? (
           <a href={linkOf(problem)} data-row="">
             <Body problem={problem} />

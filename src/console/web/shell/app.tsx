@@ -8,6 +8,7 @@ import { Connections } from "../pages/connections.js";
 import { GroupPage } from "../pages/group.js";
 import { Groups } from "../pages/groups.js";
 import { Login } from "../pages/login.js";
+import { Mqtt } from "../pages/mqtt.js";
 import { Overview } from "../pages/overview.js";
 import { Playground } from "../pages/playground.js";
 import { QueuePage } from "../pages/queue.js";
@@ -69,7 +70,7 @@ function needsOf([view = "", name, part]: Route["segments"]): readonly Permissio
   if (view === "topics" && name !== undefined) return [onTopic(part === "records" ? "read" : "describe", name)];
   if (view === "groups" && name !== undefined) return [onGroup("describe", name)];
   if (view === "queues" && name !== undefined && part !== undefined) return [onGroup("describe", part), onTopic("describe", name)];
-  return view === "transactions" || view === "connections" || view === "brokers" ? [DESCRIBE_CLUSTER] : [];
+  return view === "transactions" || view === "connections" || view === "mqtt" || view === "brokers" ? [DESCRIBE_CLUSTER] : [];
 }
 
 function View({ route: { segments, query } }: { readonly route: Route }) {
@@ -91,6 +92,7 @@ function View({ route: { segments, query } }: { readonly route: Route }) {
   if (view === "groups") return kafkaGroup === null ? <Groups /> : <GroupPage key={`kafka ${kafkaGroup}`} name={kafkaGroup} kafka />;
   if (view === "queues") return <Queues />;
   if (view === "amqp") return <Amqp />;
+  if (view === "mqtt") return <Mqtt />;
   if (view === "transactions") return <Transactions />;
   if (view === "connections") return <Connections />;
   if (view === "brokers") return <Brokers />;

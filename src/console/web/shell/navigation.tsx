@@ -1,4 +1,5 @@
 import type { ComponentChildren } from "preact";
+import type { MqttMappings } from "../../../client/index.js";
 import type { AmqpAnswer } from "../../api/messages.js";
 import { isInUse } from "../model/amqp.js";
 import { formatClock } from "../model/format.js";
@@ -13,7 +14,7 @@ import { DESCRIBE_CLUSTER, lacks } from "./rights.js";
 import { route } from "./route.js";
 import { logOut, session } from "./session.js";
 
-const AMQP_POLL_MS = 30_000;
+const PROTOCOL_POLL_MS = 30_000;
 
 const ICONS: Readonly<Record<string, string>> = {
   overview: "M3 13h4l3-8 4 14 3-6h4",
@@ -21,6 +22,7 @@ const ICONS: Readonly<Record<string, string>> = {
   groups: "M9 11a3.5 3.5 0 1 0 0-7 3.5 3.5 0 0 0 0 7Zm-6 9c0-3.5 2.5-6 6-6s6 2.500 6 6M16 4.500a3.500 3.500 0 0 1 0 6M18 14.500c2 .8 3 2.800 3 5.500",
   queues: "M4 7v10M9 7v10M14 12h7M18 9l3 3-3 3",
   amqp: "M3 12h6l5-7h7M9 12h12M9 12l5 7h7",
+  mqtt: "M5 19h.01M5 12a7 7 0 0 1 7 7M5 5a14 14 0 0 1 14 14",
   transactions: "M8 4H4v16h4M16 4h4v16h-4M8.500 12l2.500 3 4.500-6",
   connections: "M9 3v5M15 3v5M6 8h12v3a6 6 0 0 1-12 0zM12 17v4",
   brokers: "M4 5h16v6H4zM4 13h16v6H4zM8 8h.01M8 16h.01",
@@ -45,9 +47,19 @@ function Item({ href, icon, children }: { readonly href: string; readonly icon: 
   );
 }
 
+function MqttItem() {
+  const { answer } = usePolled<MqttMappings>("/mqtt/mappings", PROTOCOL_POLL_MS);
+  if (!answer?.version && !answer?.defaultPartitions && route.value.segments[0] !== "mqtt") return null;
+  return (
+    <Item href="/mqtt" icon="mqtt">
+      MQTT
+    </Item>
+  );
+}
+
 export function Navigation() {
   const { answer } = cluster.value;
-  const hasAmqp = usePolled<AmqpAnswer>("/amqp", AMQP_POLL_MS).answer?.vhosts.some(isInUse) === true;
+  const hasAmqp = usePolled<AmqpAnswer>("/amqp", PROTOCOL_POLL_MS).answer?.vhosts.some(isInUse) === true;
   const critical = answer?.problems.some(({ severity }) => severity === "critical");
   return (
     <nav class="navigation" aria-label="Console">
@@ -82,6 +94,7 @@ export function Navigation() {
           )}
           {!lacks(DESCRIBE_CLUSTER) && (
             <>
+              <MqttItem />
               <Item href="/transactions" icon="transactions">
                 Transactions
               </Item>

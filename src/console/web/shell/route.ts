@@ -46,6 +46,8 @@ export const links = {
     kafka ? `/groups?${new URLSearchParams({ kafka: group })}` : pathOf("groups", group),
   queue: (topic: string, group: string): string => pathOf("queues", topic, group),
   broker: (nodeId: number): string => withQuery("/brokers", { broker: nodeId }),
+  /** These texts are parameters, because they can contain slashes. */
+  mqtt: (kind: "client" | "group" | "message", text: string): string => withQuery("/mqtt", { [kind]: text }),
 };
 
 /** Opens links to pages of the console without loading the document again. */

@@ -6,6 +6,7 @@
 import type { Permission } from "../../../base/access/access.js";
 import type { ConnectionDescription } from "../../../base/connections/connection-description.js";
 import { mappingLimits } from "../../../base/mqtt/mapping.js";
+import { mqttLimits } from "../../../base/mqtt/mqtt-limits.js";
 import { shortened } from "../../../base/shown.js";
 import { type ControllerRequest, isRead } from "../../../routing/operations/controller-request.js";
 import { isTokenId } from "../../../security/logins/api-token.js";
@@ -252,6 +253,15 @@ const MqttService = {
       defaultPartitions,
     }),
   },
+  GetMqttSummary: describesCluster,
+  ListMqttClients: describesCluster,
+  ListMqttSharedGroups: describesCluster,
+  GetMqttSharedGroup: describesCluster,
+  // These two handlers leave out the content of a will or a message whose name the user may not read.
+  GetMqttClient: describesCluster,
+  ListMqttRetained: describesCluster,
+  DeleteMqttSession: { ...altersCluster, change: ({ clientId }) => ({ clientId: clientId.slice(0, mqttLimits.clientIdBytes) }) },
+  DeleteMqttRetained: { ...altersCluster, change: ({ filter }) => ({ filter: shortened(filter) }), changed: whole },
 } satisfies ServiceRows<services.MqttService>;
 
 const QueuePeerService = {

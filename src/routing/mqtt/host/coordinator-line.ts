@@ -101,6 +101,10 @@ export class CoordinatorLine {
     return new Promise((resolve, reject) => this.ask(seat, request, (answer) => (answer instanceof QuireError ? reject(answer) : resolve(answer))));
   }
 
+  get seats(): ReadonlyMap<number, SeatHolder> {
+    return this.#seats;
+  }
+
   /** Passes on no further notes about a seat. */
   forget(seat: number): void {
     this.#seats.delete(seat);

@@ -3,7 +3,7 @@ import type { ReplicaSetId } from "../../../base/ids.js";
 import { bytesOfRecord, recordOfMessage } from "../../../base/mqtt/message-record.js";
 import { mqttLimits } from "../../../base/mqtt/mqtt-limits.js";
 import { MQTT_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import type { Will } from "../../../broker/mqtt/sessions/steps.js";
+import type { SeatId, Will } from "../../../broker/mqtt/sessions/steps.js";
 import { NameAccess, storedCallerOf } from "../../../security/name-access.js";
 import { ensureInternalTopic } from "../../internal-topics.js";
 import type { Routing } from "../../routing.js";
@@ -23,6 +23,7 @@ export class Host implements Sessions, HostParts {
   readonly fanOut: FanOut;
   readonly lanes: PublishLanes;
   readonly memory = { publishingBytes: 0, queued: 0 };
+  readonly traffic: HostParts["traffic"] = { received: [0, 0, 0], delivered: [0, 0, 0] };
   readonly #lines = new Map<ReplicaSetId, CoordinatorLine>();
   #id: string | undefined;
   #preparing: Promise<void> | undefined;
@@ -72,6 +73,15 @@ export class Host implements Sessions, HostParts {
       this.#preparing = undefined;
     });
     return this.#preparing;
+  }
+
+  *all(): Generator<HostedSession> {
+    for (const { seats } of this.#lines.values()) for (const holder of seats.values()) if (holder instanceof HostedSession) yield holder;
+  }
+
+  at(coordinator: ReplicaSetId, { host, seat }: SeatId): HostedSession | undefined {
+    const holder = this.#lines.get(coordinator)?.seats.get(seat);
+    return host === this.#id && holder instanceof HostedSession ? holder : undefined;
   }
 
   lineOf(key: string): CoordinatorLine {

@@ -1,7 +1,8 @@
 import type { QuireError } from "../../../base/errors.js";
+import type { MqttClient, MqttSubscription } from "../../../base/mqtt/descriptions.js";
 import type { Message, Qos } from "../../../base/mqtt/message.js";
 import { mqttLimits } from "../../../base/mqtt/mqtt-limits.js";
-import type { SubscriptionRequest } from "../../../base/mqtt/subscription.js";
+import { optionsOf, type SubscriptionRequest } from "../../../base/mqtt/subscription.js";
 import type { Flight } from "../../../broker/mqtt/sessions/steps.js";
 import type { NameAccess } from "../../../security/name-access.js";
 import type { SessionCall } from "../../../security/session-call.js";
@@ -33,7 +34,8 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
   readonly isStored: boolean;
   isRunning = false;
   hasEnded = false;
-  readonly #outlivesConnection: boolean;
+  readonly #expiryMs: number;
+  readonly #sinceMs: number;
   #endReason: QuireError | undefined;
   #closed: Promise<void> | undefined;
   #publisher: Publisher | undefined;
@@ -44,8 +46,9 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
     ({ host: this.host, client: this.client, access: this.access, line: this.line, seat: this.seat } = parts);
     ({ call: this.call, clientId: this.clientId, inflightMax: this.inflightMax, queuedMax: this.queuedMax } = request);
     ({ session: this.serial, epoch: this.epoch, repeatsThrough: this.repeatsThrough, isPresent: this.isPresent } = connected);
-    this.#outlivesConnection = request.expiryMs > 0;
-    this.isStored = this.#outlivesConnection || this.isPresent;
+    this.#expiryMs = request.expiryMs;
+    this.#sinceMs = Math.round(this.host.routing.time.now().latestMs);
+    this.isStored = this.#expiryMs > 0 || this.isPresent;
     this.given(connected.flights);
   }
 
@@ -72,6 +75,7 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
   }
 
   publish(message: Message, packetId: number, done: (refusal?: QuireError) => void): void {
+    this.host.traffic.received[message.qos] += 1;
     this.#publishing().publish(message, packetId, done);
   }
 
@@ -97,6 +101,25 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
     void this.#change(async (subscriptions) => done(await subscriptions.unsubscribe(filters)));
   }
 
+  /** Counts only what this broker has. The coordinator has the backlog of a stored session. */
+  describe(): MqttClient {
+    return {
+      clientId: this.clientId,
+      user: this.call.caller.principal ?? "",
+      nodeId: this.host.routing.view.self,
+      sinceMs: this.#sinceMs,
+      expiryMs: this.#expiryMs,
+      subscriptions: this.#subscriptions?.grants.size ?? 0,
+      backlog: this.#sender?.queued ?? 0,
+      inflight: this.#sender?.window.unshared ?? 0,
+      lost: this.#sender?.lost ?? 0,
+    };
+  }
+
+  filters(): MqttSubscription[] {
+    return Array.from(this.#subscriptions?.grants ?? [], ([filter, grant]) => ({ filter, ...optionsOf(grant) }));
+  }
+
   drained(): void {
     this.#sender?.pump();
   }
@@ -116,7 +139,7 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
     const { line, seat } = this;
     line.forget(seat);
     this.#sender?.close(this.#endReason?.reason === "BUFFER_FULL" ? "slow_subscriber" : "session_ended");
-    const leaving = this.#subscriptions?.close(this.#outlivesConnection && expiryMs !== 0);
+    const leaving = this.#subscriptions?.close(this.#expiryMs > 0 && expiryMs !== 0);
     await this.#publisher?.settled();
     const last =
       will === "postpone"

@@ -28,6 +28,13 @@ export class PacketWindow {
     return this.#sent >= this.#session.inflightMax;
   }
 
+  /** The deliveries in flight, without those that a shared group counts. */
+  get unshared(): number {
+    let count = 0;
+    for (const { settle } of this.#byId?.values() ?? []) if (settle === undefined) count += 1;
+    return count;
+  }
+
   isRepeated({ flight }: Outgoing): boolean {
     return flight !== undefined && flight.serial <= this.#session.repeatsThrough;
   }

@@ -1,7 +1,7 @@
 import { Fifo } from "../../../base/algorithms/fifo.js";
 import { QuireError } from "../../../base/errors.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
-import type { DropReason } from "../../../base/mqtt/losses.js";
+import { type DropReason, isRequested } from "../../../base/mqtt/losses.js";
 import type { StoredMessage } from "../../../base/mqtt/message.js";
 import { mqttLimits } from "../../../base/mqtt/mqtt-limits.js";
 import { type Grant, grantedQos } from "../../../base/mqtt/subscription.js";
@@ -21,6 +21,8 @@ export class Sender implements LiveSubscriber {
   readonly window: PacketWindow;
   /** The retained messages whose flights are about to arrive. */
   page: readonly StoredMessage[] | undefined;
+  /** The messages that retention or a limit has removed during this connection. */
+  lost = 0;
   readonly #session: SessionParts;
   /** A function is called when its turn comes. */
   readonly #queue = new Fifo<Outgoing | (() => void)>();
@@ -44,7 +46,7 @@ export class Sender implements LiveSubscriber {
     if (this.#holds === 0 && this.#queue.size === 0 && this.#maySend() && this.#send(outgoing, message)) return;
     const { memory } = session.host;
     const limit = memory.queued < mqttLimits.queuedPerBroker ? session.queuedMax : Math.min(session.queuedMax, mqttLimits.queuedWhenShort);
-    if (this.#queued >= limit) return this.#overflow(message, grants, limit);
+    if (this.queued >= limit) return this.#overflow(message, grants, limit);
     memory.queued += 1;
     (this.#held ?? this.#queue).push(outgoing);
   }
@@ -111,7 +113,7 @@ export class Sender implements LiveSubscriber {
   close(reason: DropReason): void {
     const { host, clientId } = this.#session;
     let lost = this.#held?.length ?? 0;
-    host.memory.queued -= this.#queued;
+    host.memory.queued -= this.queued;
     this.#held = undefined;
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
       if (typeof next === "function") next();
@@ -122,7 +124,7 @@ export class Sender implements LiveSubscriber {
     this.window.flush();
   }
 
-  get #queued(): number {
+  get queued(): number {
     return this.#queue.size + (this.#held?.length ?? 0);
   }
 
@@ -153,6 +155,7 @@ export class Sender implements LiveSubscriber {
     delivery.retain ||= outgoing.isRetained;
     delivery.packetId = qos === 0 ? 0 : window.idFor(outgoing);
     if (!client.deliver(delivery)) return this.#skip(outgoing, qos, "too_large");
+    host.traffic.delivered[qos] += 1;
     this.#outflow?.sent(1, message.name.length + message.payload.length);
     if (qos === 0) window.finish(outgoing, "finished");
     else window.sent(outgoing, delivery.packetId, qos);
@@ -161,9 +164,8 @@ export class Sender implements LiveSubscriber {
 
   /** A client that has received a repeated message with QoS 2 still needs its PUBREL. It would otherwise ignore the next message with that id. */
   #skip(outgoing: Outgoing, qosMax: number, reason: DropReason | undefined): true {
-    const { host, clientId } = this.#session;
     const { window } = this;
-    if (reason !== undefined) host.routing.mqtt.dropped.count(reason, 1, { clientId });
+    if (reason !== undefined) this.#drop(reason);
     const mayHoldId = qosMax === 2 && window.isRepeated(outgoing) && outgoing.grants.some((grant) => grantedQos(grant) === 2);
     if (mayHoldId) window.release(outgoing, window.idFor(outgoing));
     else window.finish(outgoing, reason === "retention" || reason === "too_large" ? "lost" : "finished");
@@ -171,14 +173,20 @@ export class Sender implements LiveSubscriber {
   }
 
   #overflow(message: StoredMessage, grants: readonly Grant[], limit: number): void {
-    const { host, clientId } = this.#session;
+    const { clientId } = this.#session;
     const qos = deliveryOf(message, grants, clientId)?.qos;
-    if (qos !== undefined) host.routing.mqtt.dropped.count("slow_subscriber", 1, { clientId });
+    if (qos !== undefined) this.#drop("slow_subscriber");
     if (qos === undefined || qos === 0) return;
     const remedy = "read faster, or use a lasting session, whose backlog stays on disk";
     this.#session.end(
       new QuireError("BUFFER_FULL", `${limit} messages wait for this client, which is the limit (mqtt.queuedMax); ${remedy}`, { details: { limit } }),
     );
+  }
+
+  #drop(reason: DropReason): void {
+    const { host, clientId } = this.#session;
+    if (!isRequested(reason)) this.lost += 1;
+    host.routing.mqtt.dropped.count(reason, 1, { clientId });
   }
 
   #load(outgoing: Outgoing): void {

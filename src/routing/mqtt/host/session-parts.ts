@@ -14,6 +14,8 @@ export interface HostParts {
   readonly lanes: PublishLanes;
   /** See `mqttLimits.publishingBytesPerBroker` and `queuedPerBroker`. */
   readonly memory: { publishingBytes: number; queued: number };
+  /** The PUBLISH packets since the start of the broker, by QoS. */
+  readonly traffic: Record<"received" | "delivered", [number, number, number]>;
   /** Returns the line to the coordinator of a client id or a shared filter. */
   lineOf(key: string): CoordinatorLine;
 }

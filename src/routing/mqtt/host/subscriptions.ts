@@ -29,6 +29,10 @@ export class Subscriptions {
     this.#scans = new RetainedScans(session, sender);
   }
 
+  get grants(): ReadonlyMap<string, Grant> {
+    return this.#grants;
+  }
+
   /** Continues the subscriptions of a stored session. A shared one that the rules now forbid stays offline. */
   async resume({ grants, scans }: Connected): Promise<void> {
     for (const [filter, grant] of grants) this.#put(filter, grant);

@@ -2,7 +2,7 @@ import type { BytePipe, BytePipeEvents, OpenBytePipe } from "../../../base/byte-
 import { QuireError } from "../../../base/errors.js";
 import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
 import type { Timer } from "../../../base/ports.js";
-import { leaderUnknown } from "../../../base/refusals.js";
+import { leaderUnknown, notConnected } from "../../../base/refusals.js";
 import { otherBroker } from "../../remote-broker.js";
 import type { Routing } from "../../routing.js";
 import { type AcceptLine, type Line, type LineEvents, Pipe } from "./pipe.js";
@@ -51,6 +51,13 @@ export class Lines {
         line.close(why);
       },
     };
+  }
+
+  /** Like `open`, for a request that concerns a broker and no partition. */
+  openTo(nodeId: NodeId, kind: string, greeting: unknown, events: LineEvents): Line {
+    const { view, clock } = this.#routing;
+    const pipe = this.#isClosed || !view.isAlive(nodeId) ? undefined : (this.#dialled.get(nodeId) ?? this.#dial(nodeId));
+    return pipe?.open(kind, [null, greeting], events) ?? refusedLine(clock.after(0, () => events.ended(notConnected(nodeId))));
   }
 
   /** Serves a pipe that another broker has opened. */

@@ -1,0 +1,76 @@
+import { limits } from "../../base/limits.js";
+import { MQTT_ORDERS, MQTT_STATES } from "../../base/mqtt/descriptions.js";
+import { wholeCharacters } from "../../base/text/whole-characters.js";
+import type { MqttMessage } from "../../client/index.js";
+import { HttpError } from "./api-error.js";
+import { dataOf, LIST_PREVIEW_BYTES, WHOLE_PREVIEW_BYTES } from "./data.js";
+import { Fields } from "./fields.js";
+import type { CountAnswer, MqttClientAnswer, MqttRetainedAnswer, ShownMqttMessage } from "./messages.js";
+import { PAGE_FIELDS, pageOf } from "./read-routes.js";
+import type { Route } from "./routes.js";
+
+const textOf = (fields: Fields, name: string): string => fields.required(name, fields.text(name));
+const parameter = (query: URLSearchParams, name: string): string => textOf(Fields.ofQuery(query, [name]), name);
+const listOf = (fields: Fields) => ({ ...pageOf(fields), order: fields.oneOf("order", MQTT_ORDERS) });
+
+function shownMessage({ payload, correlationData, ...rest }: MqttMessage): ShownMqttMessage {
+  const data = payload && dataOf(payload.length < rest.payloadBytes ? wholeCharacters(payload) : payload, payload.length);
+  return { ...rest, payload: data && { ...data, bytes: rest.payloadBytes }, correlationHex: correlationData?.toString("hex") };
+}
+
+/** The requests of the page for MQTT. */
+export const mqttRoutes: readonly Route[] = [
+  { kind: "read", path: "/mqtt", run: (quire) => quire.mqtt().summary() },
+  { kind: "read", path: "/mqtt/mappings", run: (quire) => quire.mqtt().mappings() },
+  { kind: "read", path: "/mqtt/groups", run: async (quire, { query }) => await quire.mqtt().sharedGroups(listOf(Fields.ofQuery(query, PAGE_FIELDS))) },
+  { kind: "read", path: "/mqtt/group", run: async (quire, { query }) => await quire.mqtt().sharedGroup(parameter(query, "filter")) },
+  {
+    kind: "read",
+    path: "/mqtt/clients",
+    async run(quire, { query }) {
+      const fields = Fields.ofQuery(query, [...PAGE_FIELDS, "state"]);
+      return await quire.mqtt().clients({ ...listOf(fields), state: fields.oneOf("state", MQTT_STATES) });
+    },
+  },
+  {
+    kind: "read",
+    path: "/mqtt/client",
+    async run(quire, { query }): Promise<MqttClientAnswer> {
+      const { will, ...client } = await quire.mqtt().client(parameter(query, "id"));
+      return { ...client, will: will && shownMessage(will) };
+    },
+  },
+  {
+    kind: "read",
+    path: "/mqtt/retained",
+    memoryBytes: limits.responseBytes,
+    async run(quire, { query }): Promise<MqttRetainedAnswer> {
+      const fields = Fields.ofQuery(query, ["filter", "after"]);
+      const { items, next } = await quire.mqtt().retained({ filter: fields.text("filter"), after: fields.text("after"), payloadBytesMax: LIST_PREVIEW_BYTES });
+      return { items: items.map(shownMessage), next };
+    },
+  },
+  {
+    kind: "read",
+    path: "/mqtt/message",
+    memoryBytes: limits.responseBytes,
+    async run(quire, { query }) {
+      const message = await quire.mqtt().retainedMessage(parameter(query, "name"), { payloadBytesMax: WHOLE_PREVIEW_BYTES });
+      if (message === undefined) throw new HttpError(404, "this name has no retained message");
+      return shownMessage(message);
+    },
+  },
+  {
+    kind: "change",
+    path: "/mqtt/delete-session",
+    async run(quire, { body }) {
+      await quire.mqtt().deleteSession(textOf(Fields.ofBody(body, ["id"]), "id"));
+      return {};
+    },
+  },
+  {
+    kind: "change",
+    path: "/mqtt/delete-retained",
+    run: async (quire, { body }): Promise<CountAnswer> => ({ count: await quire.mqtt().deleteRetained(textOf(Fields.ofBody(body, ["filter"]), "filter")) }),
+  },
+];

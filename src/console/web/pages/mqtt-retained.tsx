@@ -1,0 +1,78 @@
+import { useSignal } from "@preact/signals";
+import type { MqttRetainedAnswer, ShownMqttMessage } from "../../api/messages.js";
+import { formatBytes } from "../model/format.js";
+import { HIDDEN_PAYLOAD } from "../model/mqtt.js";
+import { Filter } from "../parts/filter.js";
+import { FromNow } from "../parts/from-now.js";
+import { Loaded } from "../parts/state.js";
+import { type Column, Table } from "../parts/table.js";
+import { Text } from "../parts/text.js";
+import { usePolled } from "../shell/polled.js";
+import { withQuery } from "../shell/requests.js";
+import { changeQuery, links, route } from "../shell/route.js";
+import { POLL_MS } from "./mqtt-details.js";
+import { Preview } from "./preview.js";
+
+const COLUMNS: readonly Column<ShownMqttMessage>[] = [
+  { title: "Name", cell: ({ name }) => <Text>{name}</Text> },
+  {
+    title: "Payload",
+    cell: ({ payload }) =>
+      payload === undefined ? (
+        <span class="muted">{HIDDEN_PAYLOAD}</span>
+      ) : (
+        <span class="payload mono">
+          <Preview data={payload} />
+        </span>
+      ),
+  },
+  { title: "QoS", numeric: true, cell: ({ qos }) => qos },
+  { title: "Size", numeric: true, main: true, cell: ({ payloadBytes }) => formatBytes(payloadBytes) },
+  { title: "Published", numeric: true, cell: ({ timestampMs }) => <FromNow timeMs={timestampMs} isPast /> },
+];
+
+/** No `PagedTable`, because the number of matches is unknown. */
+export function Retained() {
+  const filter = route.value.query.get("filter") ?? "";
+  return (
+    <>
+      <div class="toolbar">
+        <Filter label="MQTT filter, such as sensors/#" value={filter} onChange={(value) => changeQuery({ filter: value })} />
+      </div>
+      <Pages key={filter} filter={filter} />
+    </>
+  );
+}
+
+function Pages({ filter }: { readonly filter: string }) {
+  const tokens = useSignal<readonly string[]>([]);
+  const after = tokens.value.at(-1);
+  const polled = usePolled<MqttRetainedAnswer>(withQuery("/mqtt/retained", { filter, after }), POLL_MS);
+  const turnTo = (pages: readonly string[]): void => {
+    tokens.value = pages;
+    scrollTo(0, 0);
+  };
+  return (
+    <Loaded polled={polled}>
+      {({ items, next }) => (
+        <>
+          {items.length > 0 && (
+            <Table label="Retained messages" columns={COLUMNS} rows={items} keyOf={({ name }) => name} href={({ name }) => links.mqtt("message", name)} />
+          )}
+          {items.length === 0 && <p class="empty">No retained messages found{(next ?? after) !== undefined && " on this page"}.</p>}
+          {(next ?? after) !== undefined && (
+            <nav class="pages" aria-label="Pages">
+              <button type="button" disabled={after === undefined} onClick={() => turnTo(tokens.value.slice(0, -1))}>
+                Previous
+              </button>
+              <span>Page {tokens.value.length + 1}</span>
+              <button type="button" disabled={next === undefined || next === after} onClick={() => turnTo(tokens.value.concat(next ?? []))}>
+                Next
+              </button>
+            </nav>
+          )}
+        </>
+      )}
+    </Loaded>
+  );
+}

@@ -1,0 +1,175 @@
+import { explainDrop } from "../../../base/mqtt/losses.js";
+import type { MqttClient, MqttMappings, MqttPage, MqttSharedGroup, MqttSummary } from "../../../client/index.js";
+import { formatBytes, formatCount, plural, UNKNOWN } from "../model/format.js";
+import { expiryText, gapTexts, sinceText, stateText } from "../model/mqtt.js";
+import { Choice } from "../parts/choice.js";
+import { Figures } from "../parts/figures.js";
+import { Page } from "../parts/page.js";
+import { PagedTable } from "../parts/paged-table.js";
+import { Problems } from "../parts/problems.js";
+import { Loaded } from "../parts/state.js";
+import { type Column, Table } from "../parts/table.js";
+import { Text } from "../parts/text.js";
+import { cluster, measuredMs } from "../shell/cluster.js";
+import { usePolled } from "../shell/polled.js";
+import { withQuery } from "../shell/requests.js";
+import { changeQuery, links, navigate, route } from "../shell/route.js";
+import { ClientPage, count, MessagePage, POLL_MS, SharedGroupPage } from "./mqtt-details.js";
+import { Retained } from "./mqtt-retained.js";
+
+/** A list scans all sessions, so that of a million is requested every 30 seconds. */
+const POLL_MS_PER_SESSION = 0.03;
+
+const TABS = [
+  { value: "clients", text: "Clients" },
+  { value: "groups", text: "Shared" },
+  { value: "retained", text: "Retained" },
+  { value: "dropped", text: "Dropped" },
+  { value: "mappings", text: "Mappings" },
+] as const;
+
+const STATES = [
+  { value: "", text: "All" },
+  { value: "online", text: "Online" },
+  { value: "offline", text: "Offline" },
+];
+
+const COUNTS = [{ ...count("Backlog", "backlog"), order: "backlog", main: true }, count("In flight", "inflight"), { ...count("Lost", "lost"), order: "lost" }];
+
+const CLIENT_COLUMNS: readonly Column<MqttClient>[] = [
+  { title: "Client id", order: "name", cell: ({ clientId }) => <Text>{clientId}</Text> },
+  { title: "User", cell: ({ user }) => <Text>{user || UNKNOWN}</Text> },
+  { title: "State", cell: (client) => `${stateText(client)} for ${sinceText(client, measuredMs())}` },
+  { title: "Expires", cell: (client) => expiryText(client, measuredMs()) },
+  count("Subscriptions", "subscriptions"),
+  ...COUNTS,
+];
+
+const GROUP_COLUMNS: readonly Column<MqttSharedGroup>[] = [
+  { title: "Shared group", order: "name", cell: ({ filter }) => <Text>{filter}</Text> },
+  count("Members", "members"),
+  count("Online", "online"),
+  ...COUNTS,
+];
+
+const DROPPED_COLUMNS: readonly Column<MqttSummary["dropped"][number]>[] = [
+  { title: "Reason", cell: ({ reason }) => reason },
+  { title: "Cause", cell: ({ reason }) => <Text>{explainDrop(reason).cause}</Text> },
+  { ...count("Messages", "count"), main: true },
+];
+
+const MAPPING_COLUMNS: readonly Column<MqttMappings["mappings"][number]>[] = [
+  { title: "Filter", cell: ({ filter }) => (filter === "" ? <span class="muted">other names</span> : <Text>{filter}</Text>) },
+  { title: "Topic", main: true, cell: ({ topic, partitions }) => (partitions === 0 ? topic : <a href={links.topic(topic)}>{topic}</a>) },
+  count("Partitions", "partitions"),
+];
+
+export function Mqtt() {
+  const [client, group, message] = ["client", "group", "message"].map((name) => route.value.query.get(name));
+  if (client) return <ClientPage key={client} id={client} />;
+  if (group) return <SharedGroupPage key={group} filter={group} />;
+  return message ? <MessagePage key={message} name={message} /> : <Overview />;
+}
+
+function Overview() {
+  const polled = usePolled<MqttSummary>("/mqtt", POLL_MS);
+  const problems = cluster.value.answer?.problems.filter(({ kind }) => kind.startsWith("MQTT_")) ?? [];
+  return (
+    <Page title="MQTT">
+      {problems.length > 0 && <Problems problems={problems} isLinked={false} />}
+      <Loaded polled={polled} rows={12}>
+        {(summary) => (
+          <>
+            {gapTexts(summary).map((text) => (
+              <p key={text} class="note warning">
+                {text}
+              </p>
+            ))}
+            <Totals {...summary} />
+            <Lists {...summary} />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+const Totals = (summary: MqttSummary) => (
+  <Figures
+    figures={[
+      { name: "Online", value: formatCount(summary.online), more: `${formatCount(summary.offline)} offline` },
+      { name: "Subscriptions", value: formatCount(summary.subscriptions), more: plural(summary.sharedGroups, "shared group") },
+      { name: "Backlog", value: formatCount(summary.backlog), more: `${formatCount(summary.inflight)} in flight, ${formatCount(summary.outbox)} in the outbox` },
+      { name: "Retained", value: formatCount(summary.retained), more: formatBytes(summary.retainedBytes) },
+    ]}
+  />
+);
+
+function Lists(summary: MqttSummary) {
+  const { query } = route.value;
+  const tab = TABS.find(({ value }) => value === query.get("tab"))?.value ?? "clients";
+  const state = query.get("state") ?? "";
+  const list = {
+    orderDefault: "name",
+    pollMs: POLL_MS * Math.max(1, Math.round(((summary.online + summary.offline) * POLL_MS_PER_SESSION) / POLL_MS)),
+    warningsOf: (page: MqttPage<unknown>) => gapTexts(page).filter((text) => !gapTexts(summary).includes(text)),
+  };
+  return (
+    <>
+      <div class="toolbar">
+        <Choice label="List" options={TABS} value={tab} onChange={(value) => navigate(withQuery("/mqtt", { tab: value }))} />
+        {tab === "clients" && <Choice label="State" options={STATES} value={state} onChange={(value) => changeQuery({ state: value })} />}
+      </div>
+      {tab === "clients" && (
+        <PagedTable<MqttClient, MqttPage<MqttClient>>
+          key={state}
+          {...list}
+          path={withQuery("/mqtt/clients", { state })}
+          thing="session"
+          searched="client id or user"
+          columns={CLIENT_COLUMNS}
+          keyOf={({ clientId }) => clientId}
+          href={({ clientId }) => links.mqtt("client", clientId)}
+          empty={<p class="empty">No sessions found.</p>}
+        />
+      )}
+      {tab === "groups" && (
+        <PagedTable<MqttSharedGroup, MqttPage<MqttSharedGroup>>
+          {...list}
+          path="/mqtt/groups"
+          thing="shared group"
+          columns={GROUP_COLUMNS}
+          keyOf={({ filter }) => filter}
+          href={({ filter }) => links.mqtt("group", filter)}
+          empty={<p class="empty">No shared groups found.</p>}
+        />
+      )}
+      {tab === "retained" && <Retained />}
+      {tab === "dropped" && <Dropped {...summary} />}
+      {tab === "mappings" && <Mappings />}
+    </>
+  );
+}
+
+const Dropped = ({ dropped }: MqttSummary) => (
+  <>
+    <p class="muted">{dropped.length === 0 ? "No" : "These"} messages were dropped since the brokers started.</p>
+    {dropped.length > 0 && <Table label="Dropped messages" columns={DROPPED_COLUMNS} rows={dropped} keyOf={({ reason }) => reason} />}
+  </>
+);
+
+function Mappings() {
+  const polled = usePolled<MqttMappings>("/mqtt/mappings", POLL_MS);
+  return (
+    <Loaded polled={polled}>
+      {({ mappings, defaultPartitions: partitions }) => (
+        <>
+          <p class="muted">
+            The first matching filter chooses the topic of a name. <code>quire mqtt map</code> changes the list.
+          </p>
+          <Table label="Mappings" columns={MAPPING_COLUMNS} rows={[...mappings, { filter: "", topic: "mqtt", partitions }]} keyOf={({ filter }) => filter} />
+        </>
+      )}
+    </Loaded>
+  );
+}
