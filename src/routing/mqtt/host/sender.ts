@@ -51,11 +51,11 @@ export class Sender implements LiveSubscriber {
     (this.#held ?? this.#queue).push(outgoing);
   }
 
-  /** Ignores the flights that it has already. */
+  /** Ignores the flights that it has already. Released ones go first, because a PUBREL must not wait behind a message for which the window has no room. */
   addFlights(flights: readonly Flight[]): void {
-    for (const flight of flights) {
-      if (flight.serial <= this.#lastFlight) continue;
-      this.#lastFlight = flight.serial;
+    const fresh = flights.filter(({ serial }) => serial > this.#lastFlight);
+    this.#lastFlight = fresh.at(-1)?.serial ?? this.#lastFlight;
+    for (const flight of fresh.sort((a, b) => Number(b.isReleased === true) - Number(a.isReleased === true))) {
       const outgoing = new Outgoing(flight.source, flight.offset, flight.grants);
       outgoing.flight = flight;
       outgoing.isRetained = flight.retainedName !== undefined;
