@@ -32,6 +32,8 @@ export interface Connected {
   readonly grants: readonly (readonly [filter: string, grant: Grant])[];
   readonly flights: readonly Flight[];
   readonly scans: readonly Scan[];
+  /** The ids that wait for PUBREL. Their messages are in their topics. */
+  readonly receivedIds: readonly number[];
 }
 
 /** Other requests are answered with null. */

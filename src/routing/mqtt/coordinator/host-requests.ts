@@ -126,9 +126,18 @@ export class HostRequests implements LineEvents {
 
 const hasRoom = (session: StoredSession | undefined): boolean => 2 * (session?.flights?.size ?? 0) <= (session?.connection?.window ?? 0);
 
-function connected({ serial, connection, grants, flights, scans }: StoredSession): Answers["connect"] {
+function connected({ serial, connection, grants, flights, scans, received }: StoredSession): Answers["connect"] {
   const { epoch, isPresent, repeatsThrough } = connection as Connection;
-  return { session: serial, epoch, isPresent, repeatsThrough, grants, flights: [...(flights?.values() ?? [])], scans: [...(scans?.values() ?? [])] };
+  return {
+    session: serial,
+    epoch,
+    isPresent,
+    repeatsThrough,
+    grants,
+    flights: [...(flights?.values() ?? [])],
+    scans: [...(scans?.values() ?? [])],
+    receivedIds: [...(received?.keys() ?? [])],
+  };
 }
 
 function errorOf(refusal: Refusal, { kind }: SeatStep): QuireError {

@@ -49,6 +49,7 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
     this.#expiryMs = request.expiryMs;
     this.#sinceMs = Math.round(this.host.routing.time.now().latestMs);
     this.isStored = this.#expiryMs > 0 || this.isPresent;
+    for (const packetId of connected.receivedIds) this.#publishing().received(packetId);
     this.given(connected.flights);
   }
 

@@ -42,7 +42,7 @@ export class Publisher implements LaneWriter {
   #inOutbox = 0;
   /** The packet ids with an unanswered request. Each has at most one, so that repeated requests cannot store a message twice. */
   #busyIds: Set<number> | undefined;
-  /** The ids that wait for PUBREL, unless the coordinator has them. */
+  /** The ids that wait for PUBREL. A stored session needs this copy too: after a refused repetition, the client would reuse an id that the coordinator has. */
   #receivedIds: Set<number> | undefined;
   #bytes = 0;
   #waiters: { readonly isDue: () => boolean; readonly resolve: () => void }[] | undefined;
@@ -77,10 +77,13 @@ export class Publisher implements LaneWriter {
   }
 
   written(record: LaneRecord, error: QuireError | undefined): void {
-    const publish = record as Publish;
     this.#inLanes -= 1;
-    if (publish.packetId !== 0 && error === undefined) this.#receivedIds = (this.#receivedIds ?? new Set()).add(publish.packetId);
-    this.#answered(publish, error);
+    this.#answered(record as Publish, error);
+  }
+
+  /** Notes the id of a stored message with QoS 2. */
+  received(packetId: number): void {
+    this.#receivedIds = (this.#receivedIds ?? new Set()).add(packetId);
   }
 
   #hasRoom(share: number): boolean {
@@ -161,7 +164,8 @@ export class Publisher implements LaneWriter {
 
   #release({ packetId, done }: Release): void {
     const { isStored, line, seat } = this.#session;
-    if (!isStored) return done(this.#receivedIds?.delete(packetId) ?? false);
+    const wasKnown = this.#receivedIds?.delete(packetId) ?? false;
+    if (!isStored) return done(wasKnown);
     this.#occupy(packetId);
     line.ask(seat, { kind: "release", packetId }, (outcome) => {
       this.#busyIds?.delete(packetId);
@@ -178,6 +182,7 @@ export class Publisher implements LaneWriter {
 
   #answered(publish: Publish, error: QuireError | undefined): void {
     this.#busyIds?.delete(publish.packetId);
+    if (publish.packetId !== 0 && error === undefined) this.received(publish.packetId);
     this.#finish(publish, error);
     this.#run();
   }
