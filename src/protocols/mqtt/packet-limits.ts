@@ -9,6 +9,8 @@ export const packetLimits = {
   /** A longer name gets no alias from the broker. */
   aliasedNameLength: 256,
   reasonLength: 1_000,
+  /** Keeps the length of the properties in one byte. With two, the client of Eclipse Paho's tests misreads the codes behind them. */
+  subackReasonBytes: 124,
   /** The HTTP request that opens a WebSocket. */
   upgradeBytes: 16 * KIB,
   /** The bytes that are read but not parsed, and the parsed requests that wait, above which the socket is paused. */

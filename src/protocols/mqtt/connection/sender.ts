@@ -13,6 +13,15 @@ const idBytes = (packetId: number): number[] => [packetId >> 8, packetId & 0xff]
 /** A client may disconnect at these characters. */
 const UNWANTED = /[\p{Control}\p{Noncharacter_Code_Point}]/gu;
 
+function reasonOf(head: number, problem: unknown): string {
+  const { reasonLength, subackReasonBytes } = packetLimits;
+  const text = textOf(problem).slice(0, reasonLength).replace(UNWANTED, " ");
+  if (head !== Head.suback || Buffer.byteLength(text) <= subackReasonBytes) return text;
+  // Half a remedy could be a wrong command.
+  const [cause = ""] = text.split("; ");
+  return cause.slice(0, new TextEncoder().encodeInto(cause, new Uint8Array(subackReasonBytes)).read);
+}
+
 /** Sends packets in the client's version, and within the limits of its CONNECT. */
 export class Sender {
   readonly version: Version;
@@ -105,7 +114,7 @@ export class Sender {
 
   /** Leaves out the Reason String if the packet would be too large with it. */
   #control(head: number, before: readonly number[], problem: unknown, behind?: readonly number[]): void {
-    const reason = problem === undefined ? undefined : textOf(problem).slice(0, packetLimits.reasonLength).replace(UNWANTED, " ");
+    const reason = problem === undefined ? undefined : reasonOf(head, problem);
     const packet = encodeControl(head, before, this.version === 5 ? { reason } : undefined, behind);
     if (packet.length <= this.#bytesMax) this.#output.addAnswer(packet);
     else if (problem !== undefined) this.#control(head, before, undefined, behind);
