@@ -49,6 +49,8 @@ export interface SimBrokerOptions {
   readonly measures?: boolean;
   /** The protocols that the broker serves beside gRPC, at their usual ports. */
   readonly listeners?: readonly ProtocolName[];
+  /** Further settings, by the names of their flags. */
+  readonly flags?: Readonly<Record<string, string>>;
   readonly observer: { observe(...parts: Parameters<ClusterObserver["observe"]>): ReplicaManagerObserver };
   /** Called after the process has died, for any reason. */
   readonly onDeath: (broker: SimBroker) => void;
@@ -184,6 +186,7 @@ function configOf(options: SimBrokerOptions, { isFounder }: { readonly isFounder
       "journal-append-bytes-max": `${journalBytesMax}B`,
       "replication-inflight-bytes-max": `${inflightBytesMax}B`,
       ...(compactionMemoryBytes !== undefined && { "compaction-memory-bytes": `${compactionMemoryBytes}B` }),
+      ...options.flags,
     },
   });
   return { ...config, cache: { ...config.cache, bytesMax: CACHE_BYTES } };

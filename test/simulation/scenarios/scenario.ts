@@ -29,7 +29,9 @@ export interface ScenarioClient {
   readonly process: SimProcess;
 }
 
-type BrokerChoices = Partial<Pick<SimBrokerOptions, "measures" | "racks" | "listensForCalls" | "listeners" | "keepsGroups">> & { readonly seed?: number };
+type BrokerChoices = Partial<Pick<SimBrokerOptions, "measures" | "racks" | "listensForCalls" | "listeners" | "keepsGroups" | "flags">> & {
+  readonly seed?: number;
+};
 
 /** Three simulated brokers, to which nothing happens but what a test does. */
 export class Scenario {

@@ -23,10 +23,11 @@ async function start(t: TestContext, options: SceneOptions = {}) {
   return { scene, port, dial };
 }
 
-test("packets may span frames and share them, and those before the close are handled", async (t) => {
+test("packets may span frames and share them, and those before the close are handled [v3 6.0.0-1..2 6.0.0-4] [v5 6.0.0-1..2 6.0.0-4]", async (t) => {
   const { scene, dial } = await start(t);
   const { webSocket, client } = await dial();
   assert.equal(webSocket.protocol, "mqtt");
+  webSocket.on("message", (_, isBinary) => assert.ok(isBinary));
   for (const byte of generate(connectPacket())) webSocket.send(Buffer.of(byte));
   await client.next("connack");
   const payload = Buffer.alloc(900_000, "abc");
@@ -42,7 +43,7 @@ test("packets may span frames and share them, and those before the close are han
   assert.deepEqual([scene.messages.length, scene.last.closing, scene.sockets.budget.bytes], [3_000, { will: "discard" }, 0]);
 });
 
-test("a text frame or an oversized message closes the connection", async (t) => {
+test("a text frame or an oversized message closes the connection [v3 6.0.0-1] [v5 6.0.0-1]", async (t) => {
   const { scene, dial } = await start(t);
   for (const message of ["0\x04\0\x01a\0", Buffer.alloc(3_000_000)]) {
     const { webSocket, client } = await dial();
@@ -62,7 +63,7 @@ test("an unauthenticated connection cannot fill memory with an unfinished messag
   assert.equal(scene.closes("too_large"), 1);
 });
 
-test("other HTTP requests are told what the port serves", async (t) => {
+test("other HTTP requests are told what the port serves [v3 6.0.0-3] [v5 6.0.0-3]", async (t) => {
   const { port } = await start(t);
   const answerTo = (headers: string) => text(connect(port, "127.0.0.1").end(`GET / HTTP/1.1\r\n${headers}`));
   assert.match(await answerTo("\r\n"), /^HTTP\/1.1 400 .*subprotocol mqtt\n$/s);
