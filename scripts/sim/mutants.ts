@@ -28,7 +28,7 @@ const options = await yargs(hideBin(process.argv))
   .parseAsync();
 
 /** The option of `npm run sim` that selects the clients. */
-const WORKLOADS = ["queues", "transactions", "compaction", "amqp", "operations"] as const;
+const WORKLOADS = ["queues", "transactions", "compaction", "amqp", "mqtt", "operations"] as const;
 type Workload = (typeof WORKLOADS)[number] | undefined;
 
 interface Finding {

@@ -19,6 +19,7 @@ export interface SeedsOptions {
   readonly transactions?: boolean | undefined;
   readonly compaction?: boolean | undefined;
   readonly amqp?: boolean | undefined;
+  readonly mqtt?: boolean | undefined;
   readonly operations?: boolean | undefined;
   /** Whether to start no more seeds after a violation. */
   readonly stopAtFirst?: boolean;
@@ -30,7 +31,7 @@ export const seedsFrom = (first: number, count: number): number[] => Array.from(
 
 /** Runs seeds in `jobs` processes. Calls `onFailure` for each violation. */
 export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failure) => void): Promise<Total> {
-  const { seeds, jobs, minutes, mode, pace, brokers, queues, transactions, compaction, amqp, operations, stopAtFirst = false, worker = WORKER } = options;
+  const { seeds, jobs, minutes, mode, pace, brokers, queues, transactions, compaction, amqp, mqtt, operations, stopAtFirst = false, worker = WORKER } = options;
   const startMs = performance.now();
   const tally = emptyTally();
   const progress = showProgressBar("seeds");
@@ -41,7 +42,7 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
     try {
       for (const seed of unstarted) {
         if (stopAtFirst && violations > 0) return;
-        const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues, transactions, compaction, amqp, operations };
+        const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, operations };
         const answer = await child.call("run", task);
         done += 1;
         addTally(tally, answer.tally);

@@ -25,10 +25,13 @@ export function summaryOf({ seeds, violations, tally, realMs }: Total): string {
   const transactions = `${figure(tally.transactions)} transactions (${figure(tally.committedRecords)} records committed, ${figure(tally.abortedRecords)} aborted), `;
   const moves = `${figure(tally.movedReplicas)} replicas moved away, ${figure(tally.removedBrokers)} brokers removed, `;
   const compaction = `${figure(tally.keyedRecords)} records with keys (${figure(tally.compactedRecords)} removed by compaction, ${figure(tally.views)} views compared), `;
-  const amqp = Object.entries(tally.amqp).map(([what, count]) => `${figure(count)} ${what}`);
+  const protocols = (["amqp", "mqtt"] as const).map((protocol) => {
+    const counts = Object.entries(tally[protocol]).map(([what, count]) => `${figure(count)} ${what}`);
+    return counts.length === 0 ? "" : `${protocol.toUpperCase()} (${counts.join(", ")}), `;
+  });
   return (
     `${figure(seeds)} seeds, ${hours.toFixed(2)} simulated hours${pace}, ${figure(tally.events)} events, ${figure(tally.elections)} elections, ` +
-    `${figure(injected)} faults (${byKind}), ${figure(tally.acknowledged)} acknowledgements checked, ${figure(tally.merged)} merged entries, ${figure(tally.read)} records read, ${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, ${jobCalls === 0 ? "" : jobs}${tally.transactions === 0 ? "" : transactions}${tally.keyedRecords === 0 ? "" : compaction}${amqp.length === 0 ? "" : `AMQP (${amqp.join(", ")}), `}${tally.movedReplicas === 0 ? "" : moves}${figure(tally.halted)} halted in doubt, ${figure(violations)} violations`
+    `${figure(injected)} faults (${byKind}), ${figure(tally.acknowledged)} acknowledgements checked, ${figure(tally.merged)} merged entries, ${figure(tally.read)} records read, ${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, ${jobCalls === 0 ? "" : jobs}${tally.transactions === 0 ? "" : transactions}${tally.keyedRecords === 0 ? "" : compaction}${protocols.join("")}${tally.movedReplicas === 0 ? "" : moves}${figure(tally.halted)} halted in doubt, ${figure(violations)} violations`
   );
 }
 
@@ -37,7 +40,7 @@ export interface Failure extends PlanOptions {
   readonly report: string;
 }
 
-export function reportOf({ seed, mode, minutes, pace, brokers, queues, transactions, compaction, amqp, operations, report }: Failure): string {
-  const fixed = `${pace === undefined ? "" : ` --pace ${pace}`}${brokers === undefined ? "" : ` --brokers ${brokers}`}${queues === true ? " --queues" : ""}${transactions === true ? " --transactions" : ""}${compaction === true ? " --compaction" : ""}${amqp === true ? " --amqp" : ""}${operations === true ? " --operations" : ""}`;
+export function reportOf({ seed, mode, minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, operations, report }: Failure): string {
+  const fixed = `${pace === undefined ? "" : ` --pace ${pace}`}${brokers === undefined ? "" : ` --brokers ${brokers}`}${queues === true ? " --queues" : ""}${transactions === true ? " --transactions" : ""}${compaction === true ? " --compaction" : ""}${amqp === true ? " --amqp" : ""}${mqtt === true ? " --mqtt" : ""}${operations === true ? " --operations" : ""}`;
   return `VIOLATION in seed ${seed}\nto repeat it: npm run sim -- --seed ${seed} --mode ${mode} --minutes ${minutes}${fixed}\n${report}`;
 }

@@ -3,7 +3,7 @@ import { partitionOfKey } from "../../base/algorithms/murmur2.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import type { MessageRecord } from "../../base/mqtt/message-record.js";
 import type { Grant } from "../../base/mqtt/subscription.js";
-import { MQTT_PARTITIONS, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
+import { MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
 import type { SeatEnd } from "../../broker/mqtt/sessions/ledger.js";
 import type { Flight, Loan, Parcel, Scan, SeatRequest } from "../../broker/mqtt/sessions/steps.js";
 import type { ClusterView, PartitionInfo } from "../../cluster/view.js";
@@ -49,7 +49,9 @@ export interface Answers {
 export type AnswerTo<Request extends SeatRequest> = Request["kind"] extends keyof Answers ? Answers[Request["kind"]] : null;
 
 /** Returns the partition that coordinates a client id or a shared filter. `$mqtt` must exist. */
-export const coordinatorOf = (view: ClusterView, key: string): ReplicaSetId =>
-  (view.partition({ topic: MQTT_TOPIC, partition: partitionOfKey(Buffer.from(key), MQTT_PARTITIONS) }) as PartitionInfo).replicaSetId;
+export function coordinatorOf(view: ClusterView, key: string): ReplicaSetId {
+  const partitions = view.topic(MQTT_TOPIC)?.assignments ?? [];
+  return (partitions[partitionOfKey(Buffer.from(key), partitions.length)] as PartitionInfo).replicaSetId;
+}
 
 export const parcelOf = (name: string, record: MessageRecord): Parcel => ({ name, record: encodeRecords([record], 0).body.toString("base64") });

@@ -27,6 +27,7 @@ export const PARTS = [
   "transactions",
   "compaction",
   "amqp",
+  "mqtt",
   "operations",
   "streams",
 ] as const;

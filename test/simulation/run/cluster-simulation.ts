@@ -7,12 +7,10 @@ import type { AnomalyName } from "../checkers/client-history.js";
 import { Violation } from "../checkers/violation.js";
 import { World } from "../kernel/world.js";
 import { AmqpClients } from "./amqp/amqp-clients.js";
-import { withAmqp } from "./amqp/amqp-plan.js";
 import { ClusterObserver } from "./cluster-observer.js";
 import { describeReplicas, mayHaveHalted, whyClusterUnsettled } from "./cluster-state.js";
 import { CompactionClients } from "./compaction/compaction-clients.js";
 import { CompactionObserver } from "./compaction/compaction-observer.js";
-import { withCompaction } from "./compaction/compaction-plan.js";
 import { createWorkload } from "./create-workload.js";
 import { FaultInjector } from "./fault-injector.js";
 import { FinalReads } from "./final-reads.js";
@@ -23,17 +21,17 @@ import { ClusterChanges, drawOperations } from "./operations/cluster-changes.js"
 import { whyOperationsUnfinished } from "./operations/unfinished-operations.js";
 import { Operator } from "./operator.js";
 import { PartitionNames } from "./partition-names.js";
-import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
+import type { Plan, PlanOptions } from "./plan.js";
+import { planOf } from "./plan-of.js";
+import { MqttClients } from "./mqtt/mqtt-clients.js";
 import { ProducerObserver } from "./producer-observer.js";
 import { QueueClients } from "./queues/queue-clients.js";
 import { QueueObserver } from "./queues/queue-observer.js";
-import { withQueues } from "./queues/queue-plan.js";
 import { SimBroker } from "./sim-broker.js";
 import { type SimClient, timingOptions } from "./sim-client.js";
 import { emptyTally, type Tally } from "./tally.js";
 import { TransactionClients } from "./transactions/transaction-clients.js";
 import { TransactionObserver } from "./transactions/transaction-observer.js";
-import { withTransactions } from "./transactions/transaction-plan.js";
 import { TrimObserver } from "./trim-observer.js";
 
 export interface ClusterSimulationOptions extends PlanOptions {
@@ -78,6 +76,7 @@ export class ClusterSimulation {
   readonly transactions: TransactionClients | undefined;
   readonly compaction: CompactionClients | undefined;
   readonly amqp: AmqpClients | undefined;
+  readonly mqtt: MqttClients | undefined;
   readonly tally = emptyTally();
   readonly #faults: FaultInjector;
   readonly #changes: ClusterChanges | undefined;
@@ -125,6 +124,7 @@ export class ClusterSimulation {
       compactionObserver &&
       new CompactionClients({ world, network, plan: plan.compaction, brokers, connect, observer: compactionObserver, isReady });
     this.amqp = plan.amqp && new AmqpClients({ world, network, plan: plan.amqp, brokers: this.brokers, isReady });
+    this.mqtt = plan.mqtt && new MqttClients({ world, network, plan: plan.mqtt, brokers: this.brokers, onViolation });
     const others = [...(this.queues?.senders ?? []), ...(this.transactions?.others ?? []), ...(this.compaction?.writers ?? [])];
     this.clients = [...createWorkload({ world, network, plan, brokers, recorder }), ...others, ...this.#finishers];
     this.#faults = new FaultInjector(this);
@@ -151,6 +151,7 @@ export class ClusterSimulation {
     this.transactions?.observer.addTo(tally);
     this.compaction?.observer.addTo(tally);
     this.amqp?.addTo(tally);
+    Object.assign(tally.mqtt, this.mqtt?.ledger.figures);
     return { hash: world.trace.hash, tally, violation, lines: world.trace.lines() };
   }
 
@@ -160,14 +161,14 @@ export class ClusterSimulation {
 
   /** The clients that go on after the faults, until they have processed all records. */
   get #finishers(): SimClient[] {
-    const others = [this.queues?.finishers, this.transactions?.finishers, this.compaction?.finishers, this.amqp?.clients];
+    const others = [this.queues?.finishers, this.transactions?.finishers, this.compaction?.finishers, this.amqp?.clients, this.mqtt?.clients];
     return [...this.groups.clients, ...others.flatMap((clients) => clients ?? [])];
   }
 
   async #run(): Promise<void> {
     for (const broker of this.brokers) broker.start();
     for (const client of [this.operator.client, ...this.clients]) client.start();
-    if (!(await this.#until(() => this.operator.isReady && this.amqp?.isReady !== false))) throw this.#timeout("the cluster starts and the topics are created");
+    if (!(await this.#until(() => this.operator.isReady && (this.amqp ?? this.mqtt)?.isReady !== false))) throw this.#timeout("the cluster starts and the topics are created");
     this.#faults.start();
     this.#changes?.client.start();
     await this.world.run(this.world.nowMs + this.plan.faultsMs);
@@ -195,6 +196,7 @@ export class ClusterSimulation {
     this.transactions?.faultsEnded();
     this.compaction?.faultsEnded();
     this.amqp?.faultsEnded();
+    this.mqtt?.faultsEnded();
     for (const client of clients) client.end();
     const isAnswered = await this.#until(() => clients.every(({ isDone }) => isDone));
     if (mustServe && !isAnswered && !mayHaveHalted(this.#managers())) throw this.#timeout("every request is answered or refused");
@@ -203,6 +205,7 @@ export class ClusterSimulation {
     if (this.transactions !== undefined) await this.#settleTransactions(this.transactions, mustServe);
     if (this.compaction !== undefined) await this.#settleCompaction(this.compaction, mustServe);
     if (this.amqp !== undefined) await this.#settleAmqp(this.amqp, mustServe);
+    if (this.mqtt !== undefined) await this.#settleMqtt(this.mqtt, mustServe);
     for (const client of [...clients, ...this.#finishers]) client.crash();
     finalReads.start();
     const isRead = await this.#until(() => finalReads.isDone, mustServe || this.transactions === undefined ? SETTLE_MS : SETTLE_MS / 8);
@@ -213,7 +216,7 @@ export class ClusterSimulation {
     }
     if (!isRead) throw this.#timeout("every partition has a leader and can be read");
     // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in it.
-    if (this.queues === undefined && this.transactions === undefined && this.compaction === undefined && this.amqp === undefined)
+    if ((this.queues ?? this.transactions ?? this.compaction ?? this.amqp ?? this.mqtt) === undefined)
       await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
     while (!(await this.#compareReplicas()));
   }
@@ -289,6 +292,14 @@ export class ClusterSimulation {
     throw findUnfinished(amqp.history) ?? this.#timeout(`AMQP clients leave nothing behind (${left.join("; ")})`);
   }
 
+  async #settleMqtt(mqtt: MqttClients, mustServe: boolean): Promise<void> {
+    for (const [claim, obstacles] of mqtt.goals()) {
+      if (await this.#until(() => obstacles().length === 0, mustServe ? SETTLE_MS : SETTLE_MS / 8)) continue;
+      if (!mustServe || mayHaveHalted(this.#managers())) return;
+      throw this.#timeout(`${claim} (${obstacles().join("; ")})`);
+    }
+  }
+
   /**
    * Returns false if it must be repeated: reading a log can reveal damage, after which the replica copies the log from
    * the others.
@@ -360,29 +371,13 @@ export class ClusterSimulation {
           // A group that expired would process its records again.
           keepsGroups: plan.transactions !== undefined || plan.compaction !== undefined,
           compactionMemoryBytes: plan.compaction?.memoryBytes,
-          listeners: plan.amqp === undefined ? [] : ["amqp"],
+          listeners: (["amqp", "mqtt"] as const).filter((protocol) => plan[protocol] !== undefined),
           observer,
           onDeath: (broker) => this.#faults.keeper.startSoon(broker),
           onEnd: (broker, reason) => this.#faults.keeper.ended(broker, reason),
         }),
     );
   }
-}
-
-function planOf(world: World, options: PlanOptions): Plan {
-  if (options.compaction === true || options.amqp === true) {
-    const [purpose, withClients] = options.amqp === true ? ["amqp plan", withAmqp] : ["compaction plan", withCompaction];
-    const random = world.random(purpose);
-    const brokers = options.brokers ?? (random.oneIn(8) ? 4 + random.below(2) : 3);
-    return withClients(drawPlan(world.random("plan"), { ...options, pace: 1, brokers }), random);
-  }
-  if (options.queues !== true && options.transactions !== true) return drawPlan(world.random("plan"), options);
-  // The timers of queue groups and transactions have no settings, so a slower pace would only add idle events.
-  if (options.queues === true) return withQueues(drawPlan(world.random("plan"), { ...options, pace: 1 }), world.random("queue plan"));
-  const random = world.random("transaction plan");
-  // Large clusters are rare, because the six coordinators make them slow to simulate.
-  const brokers = options.brokers ?? (random.oneIn(8) ? 4 + random.below(2) : 3);
-  return withTransactions(drawPlan(world.random("plan"), { ...options, pace: 1, brokers }), random);
 }
 
 const unexpectedError = (thrown: unknown): Violation => {

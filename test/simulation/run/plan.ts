@@ -3,6 +3,7 @@ import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
 import type { TopicSettings } from "../../../src/client/index.js";
 import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 import type { AmqpPlan } from "./amqp/amqp-plan.js";
+import type { MqttPlan } from "./mqtt/mqtt-plan.js";
 import type { CompactionPlan } from "./compaction/compaction-plan.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive, isDestructive } from "./fault-kinds.js";
 import { drawGroups, type GroupPlan } from "./group-plan.js";
@@ -85,6 +86,8 @@ export interface Plan {
   readonly compaction?: CompactionPlan;
   /** Set only in a run with `PlanOptions.amqp`. */
   readonly amqp?: AmqpPlan;
+  /** Set only in a run with `PlanOptions.mqtt`. */
+  readonly mqtt?: MqttPlan;
   /** The mean time between two faults of each kind. Kinds without a time do not happen. */
   readonly faultSeconds: FaultSeconds;
   /**
@@ -120,6 +123,8 @@ export interface PlanOptions {
   readonly compaction?: boolean | undefined;
   /** Whether the clients speak AMQP. */
   readonly amqp?: boolean | undefined;
+  /** Whether the clients speak MQTT. */
+  readonly mqtt?: boolean | undefined;
 }
 
 /** Draws what happens in a run: the size of the cluster, its topics, clients and faults. */

@@ -32,6 +32,8 @@ export interface Tally {
   faults: Record<string, number>;
   /** What AMQP clients have seen, such as confirms and redeliveries. */
   amqp: Record<string, number>;
+  /** The same for MQTT devices. */
+  mqtt: Record<string, number>;
 }
 
 export const emptyTally = (): Tally => ({
@@ -59,9 +61,10 @@ export const emptyTally = (): Tally => ({
   halted: 0,
   faults: {},
   amqp: {},
+  mqtt: {},
 });
 
 export function addTally(to: Tally, more: Tally): void {
-  for (const key of Object.keys(more) as (keyof Tally)[]) if (key !== "faults" && key !== "amqp") to[key] += more[key];
-  for (const key of ["faults", "amqp"] as const) for (const [kind, count] of Object.entries(more[key])) to[key][kind] = (to[key][kind] ?? 0) + count;
+  for (const key of Object.keys(more) as (keyof Tally)[]) if (key !== "faults" && key !== "amqp" && key !== "mqtt") to[key] += more[key];
+  for (const key of ["faults", "amqp", "mqtt"] as const) for (const [kind, count] of Object.entries(more[key])) to[key][kind] = (to[key][kind] ?? 0) + count;
 }

@@ -5,13 +5,14 @@
 import assert from "node:assert/strict";
 import { relative } from "node:path";
 import type { CreateTopicOptions } from "../../../src/client/index.js";
+import type { ProtocolName } from "../../../src/config/listeners.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 
 export interface StepFault {
   /** `kill` ends the broker's process. `cut off` blocks its packets to and from the other brokers; its clients still reach it. */
   readonly action: "kill" | "cut off";
-  readonly victim: "accepting broker" | "leader";
+  readonly victim: "accepting broker" | "coordinator" | "leader";
 }
 
 export const STEP_FAULTS: readonly StepFault[] = [
@@ -25,8 +26,11 @@ export interface EveryStepOptions extends StepFault {
   /** The distance between the steps that get the fault. With `QUIRE_THOROUGH=1`, it is 1. */
   readonly stride: number;
   /** The time from the fault until the broker starts again or its links work again. Default: 5 s. */
-  readonly repairAfterMs?: number;
+  readonly repairAfterMs?: number | "never";
   readonly topic?: CreateTopicOptions;
+  readonly listeners?: readonly ProtocolName[];
+  /** Gets a line with the number of steps. */
+  readonly report?: (line: string) => void;
 }
 
 export interface StepRun {
@@ -37,6 +41,8 @@ export interface StepRun {
   readonly leader: SimBroker;
   /** Another broker, to which the script connects. */
   readonly accepting: SimBroker;
+  /** The third broker. The script chooses ids that it coordinates. */
+  readonly coordinator: SimBroker;
   /** Runs `work`, whose steps count. Resolves when `work` has ended and the fault is repaired. A script calls it once. */
   underFault<T>(work: () => Promise<T>): Promise<T>;
 }
@@ -54,29 +60,31 @@ export async function atEveryStep(options: EveryStepOptions, script: (run: StepR
   for (let step = first; step <= steps; step += stride) {
     assert.ok((await runWithFault(options, step, script)) >= step, `the run reaches step ${step} of ${steps}, like the run without a fault`);
   }
+  options.report?.(`${Math.floor((steps - first) / stride) + 1} of ${steps} steps`);
 }
 
 /** Returns the number of steps. Steps count from 1, so a run with `faultStep` 0 has no fault. */
-async function runWithFault(options: EveryStepOptions, faultStep: number, script: (run: StepRun) => Promise<void>): Promise<number> {
+export async function runWithFault(options: EveryStepOptions, faultStep: number, script: (run: StepRun) => Promise<void>): Promise<number> {
   let steps = 0;
   const prepare = async (scenario: Scenario, client: ScenarioClient): Promise<void> => {
     await scenario.until(() => scenario.leader);
     const { leader, brokers, world } = scenario;
-    const accepting = brokers.find((broker) => broker !== leader);
-    assert.ok(leader !== undefined && accepting !== undefined);
+    const [accepting, coordinator] = brokers.filter((broker) => broker !== leader);
+    assert.ok(leader !== undefined && accepting !== undefined && coordinator !== undefined);
+    const victim = { leader, coordinator, "accepting broker": accepting }[options.victim];
     const underFault = async <T>(work: () => Promise<T>): Promise<T> => {
       let repaired: Promise<void> | undefined;
       world.afterEvent = (_actor, kind) => {
-        if (STEP_KINDS.has(kind) && ++steps === faultStep) repaired = inject(scenario, options.victim === "leader" ? leader : accepting, options);
+        if (STEP_KINDS.has(kind) && ++steps === faultStep) repaired = inject(scenario, victim, options);
       };
       const result = await work();
       world.afterEvent = () => undefined;
       await repaired;
       return result;
     };
-    await script({ scenario, client, leader, accepting, underFault });
+    await script({ scenario, client, leader, accepting, coordinator, underFault });
   };
-  await Scenario.run(prepare, options.topic).catch((cause: unknown) => {
+  await Scenario.run(prepare, options.topic, { listeners: options.listeners ?? [] }).catch((cause: unknown) => {
     const fault = faultStep === 0 ? "without a fault" : `after "${options.action}" of the ${options.victim} at step ${faultStep}`;
     const file = process.argv[1]?.endsWith(".test.js") === true ? relative(".", process.argv[1]) : "dist/test/PATH.test.js";
     throw new Error(`the scenario fails ${fault}: ${cause}\nreplay: QUIRE_STEP=${faultStep} node --enable-source-maps ${file}`, { cause });
@@ -90,6 +98,7 @@ async function inject(scenario: Scenario, victim: SimBroker, { action, repairAft
   const others = scenario.brokers.filter((broker) => broker !== victim).map(({ machine }) => machine.name);
   if (action === "kill") victim.process?.die();
   else faults.isolate(victim.machine.name, others);
+  if (repairAfterMs === "never") return;
   await scenario.sleep(repairAfterMs);
   if (action === "kill") victim.start();
   else faults.heal();

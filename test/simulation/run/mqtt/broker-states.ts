@@ -1,0 +1,43 @@
+/** Looks into the MQTT state of the running brokers. */
+import { RetainedState } from "../../../../src/broker/mqtt/retained/retained-state.js";
+import { CoordinatorState } from "../../../../src/broker/mqtt/sessions/coordinator-state.js";
+import { findState } from "../../../../src/broker/partition/partition-state.js";
+import type { Complain } from "../../checkers/mqtt/message-ledger.js";
+import type { SimBroker } from "../sim-broker.js";
+
+export const mqttStateOf = (replica: Parameters<typeof findState>[0]) => findState(replica, CoordinatorState) ?? findState(replica, RetainedState);
+
+const named = (owner: string, counts: Record<string, number>): string[] =>
+  Object.entries(counts).flatMap(([what, count]) => (count === 0 ? [] : [`${owner} has ${count} ${what}`]));
+
+/** Returns what the brokers keep of unfinished messages, and `withSessions` also of sessions. */
+export function leftovers(brokers: readonly SimBroker[], { withSessions = false } = {}): string[] {
+  return brokers.flatMap(({ nodeId, routing, replicas }) => {
+    const ofCoordinators = [...(replicas?.all() ?? [])].flatMap((replica) => {
+      const tables = replica.serving ? findState(replica, CoordinatorState)?.tables : undefined;
+      if (tables === undefined) return [];
+      const { ledger, outbox, sessions, groups, backlogs } = tables;
+      const { outboxBytes, flights, receivedIds, bytes } = ledger.counts;
+      const seats = sessions.seats.size + groups.seats.size;
+      return named(`coordinator ${replica.replicaSetId}`, {
+        ...{ outboxBytes, flights, receivedIds, parcels: outbox.parcels.size, shipments: outbox.shipments.size },
+        ...(withSessions && { bytes, seats, sessions: sessions.byClientId.size, lists: backlogs.lists.size, tracks: backlogs.tracks.size }),
+      });
+    });
+    return [...ofCoordinators, ...named(`host ${nodeId}`, routing?.mqtt.sessions.memory ?? {})];
+  });
+}
+
+/** Returns a function that compares each replica with all that it has seen at the same index. */
+export function stateComparer(brokers: readonly SimBroker[], complain: Complain): () => void {
+  const seen = new Map<string, Buffer>();
+  return () => {
+    for (const replica of brokers.flatMap(({ replicas }) => [...(replicas?.all() ?? [])])) {
+      const state = mqttStateOf(replica);
+      if (state === undefined || state.isEmpty || replica.failure !== undefined) continue;
+      const [place, content] = [`replica set ${replica.replicaSetId} at index ${replica.appliedIndex}`, state.encode()];
+      if (seen.get(place)?.equals(content) === false) complain("all replicas have the same sessions and retained messages", `${place} differs`);
+      seen.set(place, content);
+    }
+  };
+}

@@ -1,0 +1,27 @@
+import type { World } from "../kernel/world.js";
+import { withAmqp } from "./amqp/amqp-plan.js";
+import { withCompaction } from "./compaction/compaction-plan.js";
+import { withQueues } from "./queues/queue-plan.js";
+import { withTransactions } from "./transactions/transaction-plan.js";
+import { withMqtt } from "./mqtt/mqtt-plan.js";
+import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
+
+const WITH_CLIENTS = { amqp: withAmqp, mqtt: withMqtt, compaction: withCompaction };
+
+/** Draws the plan for the clients that the options select. */
+export function planOf(world: World, options: PlanOptions): Plan {
+  const kind = (["amqp", "mqtt", "compaction"] as const).find((each) => options[each] === true);
+  if (kind !== undefined) {
+    const random = world.random(`${kind} plan`);
+    const brokers = options.brokers ?? (random.oneIn(8) ? 4 + random.below(2) : 3);
+    return WITH_CLIENTS[kind](drawPlan(world.random("plan"), { ...options, pace: 1, brokers }), random);
+  }
+  if (options.queues !== true && options.transactions !== true) return drawPlan(world.random("plan"), options);
+  // The timers of queue groups and transactions have no settings, so a slower pace would only add idle events.
+  if (options.queues === true) return withQueues(drawPlan(world.random("plan"), { ...options, pace: 1 }), world.random("queue plan"));
+  const random = world.random("transaction plan");
+  // Large clusters are rare, because the six coordinators make them slow to simulate.
+  const brokers = options.brokers ?? (random.oneIn(8) ? 4 + random.below(2) : 3);
+  return withTransactions(drawPlan(world.random("plan"), { ...options, pace: 1, brokers }), random);
+}
+
