@@ -9,6 +9,9 @@ export function seatEnded(why: SeatEnd): QuireError {
   return new QuireError("LEADER_UNKNOWN", "this broker has lost touch with the coordinator of the session; connect again, if possible to another broker");
 }
 
+export const connectOvertaken = (): QuireError =>
+  new QuireError("DEADLINE", "another connection with this client id has begun while this one waited for its coordinator; connect again to replace it");
+
 export function coordinatorFull(): QuireError {
   const limit = mqttLimits.coordinator.sessionBytes;
   const message = `the sessions of a coordinator have reached their limit of ${limit} bytes; delete unused sessions, or lower mqtt.sessionExpiryMsMax`;

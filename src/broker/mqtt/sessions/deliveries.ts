@@ -23,8 +23,12 @@ export class Deliveries {
   }
 
   /** A full coordinator leaves out new subscriptions. */
-  subscribe(session: StoredSession, { filters, cut, mappingsVersion = 0 }: StepOf<"subscribe">): void {
+  subscribe(session: StoredSession, { filters, cut, mappingsVersion = 0, request }: StepOf<"subscribe">): void {
     const ledger = this.#ledger;
+    if (session.connection !== undefined && request !== undefined) {
+      if (session.connection.lastSubscribe === request) return;
+      session.connection.lastSubscribe = request;
+    }
     for (const [filter, grant, wantsRetained] of filters) {
       const known = session.shares?.get(filter) ?? session.subscriptionOf(filter);
       if (known !== undefined) known.grant = grant;

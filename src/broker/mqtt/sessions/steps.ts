@@ -79,10 +79,12 @@ export type SeatRequest =
       readonly expiryMs: number;
       readonly window: number;
       readonly will?: Will | undefined;
+      /** The latest cluster time at which the host has got the CONNECT. Only the leader reads it. */
+      readonly arrivedMs?: number;
     }
   | { readonly kind: "disconnect"; readonly sendsWill: boolean; readonly expiryMs?: number | undefined }
-  /** The leader replaces the host's cut with its own, which is not earlier. */
-  | { readonly kind: "subscribe"; readonly filters: readonly Subscribing[]; readonly cut: Cut; readonly mappingsVersion?: number }
+  /** The leader replaces the host's cut with its own, which is not earlier, and adds the id of the request. */
+  | { readonly kind: "subscribe"; readonly filters: readonly Subscribing[]; readonly cut: Cut; readonly mappingsVersion?: number; readonly request?: number }
   | { readonly kind: "unsubscribe"; readonly filters: readonly string[] }
   /** Binds a page of retained messages. */
   | {

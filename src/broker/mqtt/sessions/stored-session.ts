@@ -13,6 +13,8 @@ export interface Connection extends SeatId {
   readonly repeatsThrough: number;
   /** Set after a refused message, which later ones must not overtake. */
   isRefused?: true;
+  /** The id of the last `subscribe` request. Its repetition has a later cut, whose retained messages would precede older ones of the backlog. */
+  lastSubscribe?: number;
 }
 
 /** A shared subscription. Its group is at the coordinator of its filter. */

@@ -7,7 +7,7 @@ import { toOutcome } from "../../peer-outcome.js";
 import type { Line, LineEvents } from "../pipes/pipe.js";
 import { expected } from "../retrying.js";
 import type { Answers, CoordinatorNote, HostNote } from "../seat-notes.js";
-import { coordinatorFull, seatEnded } from "../session-refusals.js";
+import { connectOvertaken, coordinatorFull, seatEnded } from "../session-refusals.js";
 import type { Hosts } from "./hosts.js";
 import type { Leadership } from "./leadership.js";
 import type { Matcher } from "./matcher.js";
@@ -18,6 +18,9 @@ export interface RequestParts extends Leadership {
   readonly matcher: Matcher;
   readonly shipper: Shipper;
 }
+
+/** Connections that begin closer together replace each other in any order. */
+const OVERTAKEN_MS = 1_000;
 
 /** Serves the line of one host. An answer is read from the state when it is sent, so it fits between the other notes, and a repeated request gets it too. */
 export class HostRequests implements LineEvents {
@@ -41,14 +44,14 @@ export class HostRequests implements LineEvents {
     const applied = (refusal: Refusal | undefined): void => this.#applied(id, step, refusal);
     switch (step.kind) {
       case "connect":
-        return this.#connect(step, applied);
+        return this.#connect(id, step, applied);
       case "join":
         this.#arriving.add(seat);
         return this.#subscribe(id, step, [step.filter]);
       case "subscribe":
         return this.#subscribe(
           id,
-          step,
+          { ...step, request: id },
           step.filters.flatMap(([filter]) => (isShared(filter) ? [] : [filter])),
         );
       case "disconnect":
@@ -71,10 +74,11 @@ export class HostRequests implements LineEvents {
     return this.#parts.hosts.has(this.#host, this.#line);
   }
 
-  #connect(step: StepOf<"connect">, applied: (refusal: Refusal | undefined) => void): void {
+  #connect(id: number, step: StepOf<"connect">, applied: (refusal: Refusal | undefined) => void): void {
     const { writer, tables, hosts } = this.#parts;
     const former = tables.sessions.byClientId.get(step.clientId);
     if (former?.connection === undefined || !former.isOpenTo(step.user) || tables.sessions.seats.get(step) === former) return writer.write(step, applied);
+    if (isOvertaken(step, former, this.#parts.routing.time.now().earliestMs)) return this.#answer(id, connectOvertaken());
     this.#arriving.add(step.seat);
     hosts.takeOver(former.connection, () => {
       if (this.#arriving.delete(step.seat) && this.#isOpen) writer.write(step, applied);
@@ -92,7 +96,9 @@ export class HostRequests implements LineEvents {
   }
 
   #applied(id: number, step: SeatStep, refusal: Refusal | undefined): void {
-    const { tables, shipper } = this.#parts;
+    const { tables, shipper, hosts } = this.#parts;
+    // A CONNECT may have arrived since the step was written.
+    if (step.kind === "disconnect") hosts.left(step);
     if (step.kind === "release" && refusal !== "no seat") return this.#answer(id, refusal === undefined);
     if (refusal !== undefined) return this.#answer(id, errorOf(refusal, step));
     const answer = (): void => this.#answer(id, this.#answerTo(step));
@@ -123,6 +129,10 @@ export class HostRequests implements LineEvents {
     this.#line.send(["answer", id, answer instanceof QuireError ? toOutcome(answer) : { answer }] satisfies CoordinatorNote);
   }
 }
+
+/** A host that was cut off may pass on a CONNECT after its client has moved on. A connection that a wrong clock has dated in the future refuses none. */
+const isOvertaken = ({ arrivedMs }: StepOf<"connect">, { sinceMs }: StoredSession, nowMs: number): boolean =>
+  arrivedMs !== undefined && arrivedMs + OVERTAKEN_MS < sinceMs && sinceMs <= nowMs;
 
 const hasRoom = (session: StoredSession | undefined): boolean => 2 * (session?.flights?.size ?? 0) <= (session?.connection?.window ?? 0);
 

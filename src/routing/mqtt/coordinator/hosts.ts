@@ -59,7 +59,7 @@ export class Hosts {
     this.#askToLeave(former);
   }
 
-  /** Call it when the step that ends a connection is written. */
+  /** Call it when the step that ends a connection is written, and when it is applied. */
   left({ host, seat }: SeatId): void {
     for (const takeover of this.#takeovers) if (takeover.former.seat === seat && takeover.former.host === host) this.#proceed(takeover);
   }

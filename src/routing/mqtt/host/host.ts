@@ -37,6 +37,7 @@ export class Host implements Sessions, HostParts {
   async open(request: SessionRequest, client: SessionClient, signal: AbortSignal): Promise<Session> {
     const { clientId, cleanStart, expiryMs, inflightMax, call } = request;
     const access = new NameAccess(call, clientId);
+    const arrivedMs = this.routing.time.now().latestMs;
     await call.turn({ requestsPerSecond: 1 });
     await this.prepare();
     const will = await this.#willOf(request, access);
@@ -47,7 +48,7 @@ export class Host implements Sessions, HostParts {
       return new HostedSession({ host: this, client, access, line, seat }, request, connected);
     };
     const session = await line.arrive(
-      { kind: "connect", clientId, user: call.caller.principal ?? "", cleanStart, expiryMs, window: inflightMax, will },
+      { kind: "connect", clientId, user: call.caller.principal ?? "", cleanStart, expiryMs, window: inflightMax, will, arrivedMs },
       // The seat may have cancelled the will of a former connection, and the client is gone.
       { undo: { kind: "disconnect", sendsWill: true }, signal, seated },
     );

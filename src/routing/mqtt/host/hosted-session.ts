@@ -9,6 +9,7 @@ import type { SessionCall } from "../../../security/session-call.js";
 import { expected } from "../retrying.js";
 import type { Connected, Given } from "../seat-notes.js";
 import type { Session, SessionClient, SessionClosing, SessionRequest } from "../session-port.js";
+import { seatEnded } from "../session-refusals.js";
 import type { CoordinatorLine, SeatHolder } from "./coordinator-line.js";
 import type { Acknowledgement } from "./packet-window.js";
 import { Publisher } from "./publisher.js";
@@ -72,6 +73,7 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
     if (this.hasEnded) return;
     const wasRunning = this.isRunning;
     [this.hasEnded, this.isRunning, this.#endReason] = [true, false, why];
+    if (why.reason === "LEADER_UNKNOWN") this.#publisher?.giveUp(why);
     if (wasRunning) this.client.end(why);
   }
 
@@ -125,11 +127,11 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
     this.#sender?.pump();
   }
 
-  /** The requests continue after the time limit. */
+  /** The requests to the coordinator continue after the time limit. */
   close(closing: SessionClosing): Promise<void> {
     [this.hasEnded, this.isRunning] = [true, false];
     this.#closed ??= new Promise((resolve) => {
-      const timer = this.host.routing.clock.after(mqttLimits.graceMs, resolve);
+      const timer = this.host.routing.clock.after(mqttLimits.graceMs, () => resolve(this.#publisher?.giveUp(seatEnded("abandoned"))));
       void this.#close(closing).then(() => resolve(timer.cancel()));
     });
     return this.#closed;

@@ -76,6 +76,11 @@ export class Publisher implements LaneWriter {
     return isDue() ? undefined : this.#until(isDue);
   }
 
+  /** Refuses the messages that have not left this broker. The client repeats them elsewhere, and a late copy would follow its newer ones, or its will. */
+  giveUp(why: QuireError): void {
+    this.failure ??= why;
+  }
+
   written(record: LaneRecord, error: QuireError | undefined): void {
     this.#inLanes -= 1;
     this.#answered(record as Publish, error);
