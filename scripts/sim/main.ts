@@ -64,7 +64,8 @@ async function repeatRun(seed: number): Promise<void> {
     queues,
     transactions,
     compaction,
-    amqp, mqtt,
+    amqp,
+    mqtt,
     operations,
     linesMax: Math.max(0, options.lines),
   }).run();

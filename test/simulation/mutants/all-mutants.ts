@@ -6,6 +6,7 @@ import { compactionMutants } from "./compaction-mutants.js";
 import { consensusMutants } from "./consensus-mutants.js";
 import { followMutants } from "./follow-mutants.js";
 import { groupMutants } from "./group-mutants.js";
+import { mqttMutants } from "./mqtt-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { operationMutants } from "./operation-mutants.js";
 import { queueMutants } from "./queue-mutants.js";
@@ -33,6 +34,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...operationMutants,
   ...compactionMutants,
   ...amqpMutants,
+  ...mqttMutants,
   ...writeMutants,
   ...consensusMutants,
 ];

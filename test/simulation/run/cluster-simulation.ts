@@ -17,13 +17,13 @@ import { FinalReads } from "./final-reads.js";
 import { GroupClients } from "./group-clients.js";
 import { GroupObserver } from "./group-observer.js";
 import { HistoryRecorder } from "./history-recorder.js";
+import { MqttClients } from "./mqtt/mqtt-clients.js";
 import { ClusterChanges, drawOperations } from "./operations/cluster-changes.js";
 import { whyOperationsUnfinished } from "./operations/unfinished-operations.js";
 import { Operator } from "./operator.js";
 import { PartitionNames } from "./partition-names.js";
 import type { Plan, PlanOptions } from "./plan.js";
 import { planOf } from "./plan-of.js";
-import { MqttClients } from "./mqtt/mqtt-clients.js";
 import { ProducerObserver } from "./producer-observer.js";
 import { QueueClients } from "./queues/queue-clients.js";
 import { QueueObserver } from "./queues/queue-observer.js";
@@ -168,7 +168,8 @@ export class ClusterSimulation {
   async #run(): Promise<void> {
     for (const broker of this.brokers) broker.start();
     for (const client of [this.operator.client, ...this.clients]) client.start();
-    if (!(await this.#until(() => this.operator.isReady && (this.amqp ?? this.mqtt)?.isReady !== false))) throw this.#timeout("the cluster starts and the topics are created");
+    if (!(await this.#until(() => this.operator.isReady && (this.amqp ?? this.mqtt)?.isReady !== false)))
+      throw this.#timeout("the cluster starts and the topics are created");
     this.#faults.start();
     this.#changes?.client.start();
     await this.world.run(this.world.nowMs + this.plan.faultsMs);

@@ -1,10 +1,10 @@
 import type { World } from "../kernel/world.js";
 import { withAmqp } from "./amqp/amqp-plan.js";
 import { withCompaction } from "./compaction/compaction-plan.js";
-import { withQueues } from "./queues/queue-plan.js";
-import { withTransactions } from "./transactions/transaction-plan.js";
 import { withMqtt } from "./mqtt/mqtt-plan.js";
 import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
+import { withQueues } from "./queues/queue-plan.js";
+import { withTransactions } from "./transactions/transaction-plan.js";
 
 const WITH_CLIENTS = { amqp: withAmqp, mqtt: withMqtt, compaction: withCompaction };
 
@@ -24,4 +24,3 @@ export function planOf(world: World, options: PlanOptions): Plan {
   const brokers = options.brokers ?? (random.oneIn(8) ? 4 + random.below(2) : 3);
   return withTransactions(drawPlan(world.random("plan"), { ...options, pace: 1, brokers }), random);
 }
-

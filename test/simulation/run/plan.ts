@@ -3,10 +3,10 @@ import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
 import type { TopicSettings } from "../../../src/client/index.js";
 import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
 import type { AmqpPlan } from "./amqp/amqp-plan.js";
-import type { MqttPlan } from "./mqtt/mqtt-plan.js";
 import type { CompactionPlan } from "./compaction/compaction-plan.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive, isDestructive } from "./fault-kinds.js";
 import { drawGroups, type GroupPlan } from "./group-plan.js";
+import type { MqttPlan } from "./mqtt/mqtt-plan.js";
 import type { QueuesPlan } from "./queues/queue-plan.js";
 import type { TransactionsPlan } from "./transactions/transaction-plan.js";
 

@@ -34,9 +34,9 @@ export class MqttStage {
     return new MqttStage(run);
   }
 
-  /** Returns the first client id or shared filter that the third broker coordinates. */
-  coordinated(keyOf: (number: number) => string): string {
-    const { view } = this.run.coordinator.routing ?? assert.fail("the broker runs");
+  /** Returns the first client id or shared filter that a broker coordinates. */
+  coordinated(keyOf: (number: number) => string, broker: SimBroker = this.run.coordinator): string {
+    const { view } = broker.routing ?? assert.fail("the broker runs");
     const keys = numbers(100).map(keyOf);
     return keys.find((key) => view.leader(coordinatorOf(view, key))?.nodeId === view.self) ?? assert.fail("each broker leads a coordinator");
   }
@@ -61,9 +61,9 @@ export class MqttStage {
     return new RawClient(this.run.scenario.network.portsOf(this.run.client.process).connectSocket(`${machine.name}:1883`));
   }
 
-  async connected(role: string, plan: Partial<DevicePlan> = {}): Promise<Device> {
+  async connected(role: string, plan: Partial<DevicePlan> = {}, first?: SimBroker): Promise<Device> {
     const device = this.device(role, plan);
-    this.connect(device);
+    this.connect(device, first);
     await this.until(() => device.isIdle);
     return device;
   }
@@ -74,6 +74,20 @@ export class MqttStage {
       const timer = this.run.client.process.clock.after(MINUTE_MS, () => reject(new Error(`within a minute: ${holds}; ${this.ledger.missing()}`)));
       this.#check = () => (holds() ? resolve(timer.cancel()) : undefined);
       this.#check();
+    });
+  }
+
+  /** Resolves right after the first event after which the condition holds. */
+  when(holds: () => unknown): Promise<void> {
+    const { world } = this.run.scenario;
+    const endMs = world.nowMs + MINUTE_MS;
+    return new Promise((resolve) => {
+      world.afterEvent = () => {
+        if (world.nowMs > endMs) assert.fail(`within a minute: ${holds}`);
+        if (!holds()) return;
+        world.afterEvent = () => {};
+        resolve();
+      };
     });
   }
 
@@ -99,7 +113,11 @@ export function testOnStage(claim: string, script: (stage: MqttStage) => Promise
 }
 
 /** Defines a test for each fault. A killed broker stays dead. */
-export function testEveryStep(claim: string, strides: Record<StepFault["action"], number>, script: (stage: MqttStage, fault: StepFault) => Promise<void>): void {
+export function testEveryStep(
+  claim: string,
+  strides: Record<StepFault["action"], number>,
+  script: (stage: MqttStage, fault: StepFault) => Promise<void>,
+): void {
   for (const action of ["kill", "cut off"] as const) {
     for (const victim of ["accepting broker", "coordinator", "leader"] as const) {
       test(`${claim} after "${action}" of the ${victim} at any step`, async (context) => {

@@ -78,7 +78,10 @@ export class MessageLedger {
   /** The publisher has gone for good without an acknowledgement, so nobody is owed the message. */
   giveUp(payload: string): void {
     const message = this.#byPayload.get(payload) as Published;
-    this.#byName.set(message.name, this.#ofName(message.name).filter((other) => other !== message));
+    this.#byName.set(
+      message.name,
+      this.#ofName(message.name).filter((other) => other !== message),
+    );
   }
 
   hasCopies(payload: string): boolean {

@@ -40,7 +40,9 @@ export class MqttClients {
   constructor(options: MqttClientsOptions) {
     this.#options = options;
     const { world, network, brokers, plan, onViolation } = options;
-    this.ledger = new MessageLedger((invariant, actual) => onViolation(new Violation({ invariant, subject: "MQTT", expected: "no exception", actual, evidence: [] })));
+    this.ledger = new MessageLedger((invariant, actual) =>
+      onViolation(new Violation({ invariant, subject: "MQTT", expected: "no exception", actual, evidence: [] })),
+    );
     this.#compare = stateComparer(brokers, this.ledger.complain);
     this.#devices = plan.devices.map((each) => new Device(each, this.ledger));
     this.clients = [
@@ -114,7 +116,8 @@ export class MqttClients {
     device.connect({ process, dial });
     for (; this.#phase === "faults"; await pause(random.between(0, 2 * plan.pauseMs))) {
       const burst = device.plan.willDelaySeconds === undefined || device.unsent > 0 ? 0 : 1 + random.below(4);
-      for (let left = burst; left > 0; left--) device.publish(random.pick([0, 1, 1, 2, 2, 2] as const) ?? 0, { name: random.below(2), retain: random.oneIn(3) });
+      for (let left = burst; left > 0; left--)
+        device.publish(random.pick([0, 1, 1, 2, 2, 2] as const) ?? 0, { name: random.below(2), retain: random.oneIn(3) });
       if (random.fraction() < plan.pauseMs / plan.connectionMs) this.#moveSoon(device, process.clock, random);
     }
     while (this.#phase === "calm") await pause(POLL_MS);

@@ -40,7 +40,13 @@ export function withMqtt(plan: Plan, random: RandomStream): Plan {
     device("worker1", shared),
     device("worker2", shared),
   ];
-  const mqtt: MqttPlan = { devices, transferMs: random.between(300, 3_000), coordinators: random.oneIn(12) ? "usual" : 1 + random.below(4), pauseMs: random.between(300, 900), connectionMs: random.pick([1_500, 4_000, 12_000]) ?? 1_500 };
+  const mqtt: MqttPlan = {
+    devices,
+    transferMs: random.between(300, 3_000),
+    coordinators: random.oneIn(12) ? "usual" : 1 + random.below(4),
+    pauseMs: random.between(300, 900),
+    connectionMs: random.pick([1_500, 4_000, 12_000]) ?? 1_500,
+  };
   const plain = plan.topics[0] as TopicPlan;
   const producers = plan.producers.slice(0, 1).map((producer) => ({ ...producer, topic: plain.name, pauseMs: 1_000, recordsPerCall: 1, bytesMax: 100 }));
   const damagedDisksMax = plan.mode === "within" ? Math.min(plan.damagedDisksMax, DAMAGED_DISKS_MAX) : plan.damagedDisksMax;
