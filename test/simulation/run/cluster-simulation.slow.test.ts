@@ -74,3 +74,12 @@ test("a run with AMQP clients repeats too, and has failovers under open channels
   assert.equal(again.hash, first.hash);
   assert.ok((first.tally.amqp["failovers under an open channel"] ?? 0) > 0, JSON.stringify(first.tally));
 });
+
+test("a run with MQTT devices repeats too, and has resumed sessions", async () => {
+  const run = { ...RUN, seed: 1, minutes: 0.1, mqtt: true };
+  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
+
+  assert.equal(first.violation, undefined);
+  assert.equal(again.hash, first.hash);
+  assert.ok((first.tally.mqtt["resumed sessions"] ?? 0) > 0, JSON.stringify(first.tally));
+});

@@ -1,6 +1,8 @@
 /** Each test holds one moment of an exchange open, which a stride of steps could miss. */
 import assert from "node:assert/strict";
 import { mqttLimits } from "../../../src/base/mqtt/mqtt-limits.js";
+import { CoordinatorState } from "../../../src/broker/mqtt/sessions/coordinator-state.js";
+import { findState } from "../../../src/broker/partition/partition-state.js";
 import { lasting } from "../../support/mqtt/mqtt-scenario.js";
 import { connectPacket } from "../../support/mqtt/raw-client.js";
 import { ALL_NAMES } from "../run/mqtt/device.js";
@@ -81,15 +83,22 @@ for (const [how, patienceMs, laterMs] of [
 }
 
 testOnStage("a subscription whose answer is lost with its coordinator keeps its cut", async (stage) => {
-  const { coordinator, leader } = stage.run;
+  const { scenario, accepting, coordinator, leader } = stage.run;
   const publisher = await stage.connected("publisher", {}, leader);
   const subscriber = stage.device("subscriber", { subscribes, window: 8, patienceMs: MINUTE_MS });
   publisher.publish(1, { name: 1, retain: true });
   await stage.delivered(publisher);
   stage.connect(subscriber);
+  await stage.until(() => subscriber.isConnected);
+  const { log } =
+    [...(coordinator.replicas?.all() ?? [])].find((replica) => replica.serving && findState(replica, CoordinatorState)) ?? assert.fail("it leads");
+  const { lastIndex } = log;
+  await stage.when(() => log.lastIndex > lastIndex);
+  scenario.network.faults.oneWay([coordinator.machine.name], [accepting.machine.name]);
   await stage.when(() => tablesOf(coordinator).backlogs.lists.size > 0);
-  coordinator.process?.die();
   for (const _ of numbers(2)) publisher.publish(1, { retain: true });
+  await stage.until(() => publisher.isIdle);
+  coordinator.process?.die();
   await stage.delivered(publisher, subscriber);
   assert.deepEqual(subscriber.received, subscriber.received.toSorted());
   assert.equal(subscriber.connections, 1);
