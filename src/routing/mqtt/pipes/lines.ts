@@ -34,19 +34,23 @@ export class Lines {
     const leader = view.leader(partition)?.nodeId;
     const pipe = leader === undefined || this.#isClosed ? undefined : (this.#dialled.get(leader) ?? this.#dial(leader));
     if (pipe === undefined) return refusedLine(clock.after(0, () => events.ended(this.#noLeader(partition))));
+    let isOpen = true;
     const ended = (why: QuireError): void => {
+      isOpen = false;
       unwatch();
       events.ended(why);
     };
     const line = pipe.open(kind, [partition, greeting], { receive: events.receive, ended });
     const unwatch = view.watch(() => {
-      if (view.leader(partition)?.nodeId === leader) return;
+      // The view also calls a watcher that an earlier one has removed, for example by ending the pipe to a dead broker.
+      if (!isOpen || view.leader(partition)?.nodeId === leader) return;
       line.close();
       ended(this.#noLeader(partition));
     });
     return {
       send: line.send,
       close(why) {
+        isOpen = false;
         unwatch();
         line.close(why);
       },
