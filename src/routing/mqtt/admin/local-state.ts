@@ -28,7 +28,7 @@ export interface StoredDetail extends HostedDetail {
   readonly will: Will | undefined;
 }
 
-const keyOf = ({ clientId }: { readonly clientId: string }): string => clientId;
+const keyOf = ({ clientId }: MqttClient): string => clientId;
 
 /** Describes this broker's coordinators and connections. The requests and answers of `MqttOperator`'s calls are part of the protocol between brokers. */
 export class LocalState {
