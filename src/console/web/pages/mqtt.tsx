@@ -99,7 +99,11 @@ const Totals = (summary: MqttSummary) => (
     figures={[
       { name: "Online", value: formatCount(summary.online), more: `${formatCount(summary.offline)} offline` },
       { name: "Subscriptions", value: formatCount(summary.subscriptions), more: plural(summary.sharedGroups, "shared group") },
-      { name: "Backlog", value: formatCount(summary.backlog), more: `${formatCount(summary.inflight)} in flight, ${formatCount(summary.outbox)} in the outbox` },
+      {
+        name: "Backlog",
+        value: formatCount(summary.backlog),
+        more: `${formatCount(summary.inflight)} in flight, ${formatCount(summary.outbox)} in the outbox`,
+      },
       { name: "Retained", value: formatCount(summary.retained), more: formatBytes(summary.retainedBytes) },
     ]}
   />
