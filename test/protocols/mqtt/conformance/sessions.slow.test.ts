@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type ConnectOptions, connectPacket, publishPacket } from "../../../support/mqtt/raw-client.js";
+import { type ConnectOptions, connectPacket, publishPacket, type RawClient } from "../../../support/mqtt/raw-client.js";
 import { DENIED, EVERY_QOS, type Stage, sharedStage } from "./stage.js";
 
 const { claim, lastingClaim } = sharedStage();
@@ -131,18 +131,21 @@ claim("[v3 3.1.2-10 3.1.2-12 3.14.4-3] [v5 3.1.2-10 3.14.4-3]")("a will is sent 
 lastingClaim("[v5 3.1.2-8 3.1.3-9]")("a will waits for its delay or the end of its session, and a return cancels it", async (s) => {
   const { sub } = await s.pair(1);
   const properties = { willDelayInterval: 5, messageExpiryInterval: 3 };
+  const leaving: RawClient[] = [];
   for (const [role, sessionExpiryInterval] of Object.entries({ transient: 0, expired: 2, delayed: 60, returned: 60, replaced: 60, cleaned: 60 })) {
     const client = await s.connect(role, 3, { ...withWill(s, role, { properties }), properties: { sessionExpiryInterval } });
-    if (role !== "replaced") client.close();
+    if (role !== "replaced") leaving.push(client);
   }
-  await Promise.all([s.connect("returned", 1), s.connect("replaced", 1), s.connect("cleaned", 1, { clean: true })]);
-  await s.sleep(1_000);
-  await s.gets(sub, "transient q1", "cleaned q1");
-  await s.sleep(2_500);
-  await s.sees(sub, "expired q1");
-  await s.sleep(1_000);
-  const [will] = await s.gets(sub, "delayed q1");
-  assert.deepEqual(will?.properties, { messageExpiryInterval: 3 });
+  const { scenario } = s.mqtt;
+  const [startMs, seconds] = [scenario.nowMs, {} as Record<string, number>];
+  sub.onPacket = (packet) => {
+    if (packet.cmd === "publish") seconds[String(packet.payload)] = Math.floor((scenario.nowMs - startMs) / 1_000);
+    return false;
+  };
+  for (const client of leaving) client.close();
+  await Promise.all([s.connect("returned", 1), s.connect("replaced", 1), s.connect("cleaned", 1, { clean: true }), s.sleep(7_000)]);
+  assert.deepEqual(seconds, { transient: 0, cleaned: 0, expired: 2, delayed: 5 });
+  for (const will of await s.messages(sub)) assert.deepEqual(will.properties, { messageExpiryInterval: 3 });
 });
 
 // This claim is the last, because it stops brokers.

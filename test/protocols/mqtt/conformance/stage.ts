@@ -116,6 +116,8 @@ export function sharedStage() {
   let shared: MqttScenario | undefined;
   let stages = 0;
   const prepare = async (mqtt: MqttScenario): Promise<void> => {
+    // The hiccups of ordinary simulated disks could add up to SETTLE_MS.
+    for (const { disk } of mqtt.scenario.brokers) disk.speed.slowness = 0.1;
     const add = [guestRule("#"), guestRule("$app/#"), guestRule(DENIED, true), { ...guestRule("*"), resource: "group" } as const];
     await mqtt.client.quire.security.changeRules({ add });
     for (const nodeId of [1, 2, 3]) await (await mqtt.raw(nodeId)).publish("ready", "");
