@@ -8,8 +8,8 @@ export const mqttLimits = {
   nameLevels: 64,
   clientIdBytes: 512,
   subscriptionsPerSession: 1_000,
-  /** The characters of all filters of a session. */
-  filterCharsPerSession: 256 * KIB,
+  /** The approximate memory of all filters of a session. */
+  filterBytesPerSession: 512 * KIB,
   /** A will with its name and properties. Each replica of its coordinator keeps it in memory. */
   willBytes: 64 * KIB,
   /** The upper bound of the setting `mqtt.inflightMax`. */
@@ -26,8 +26,9 @@ export const mqttLimits = {
     backlogRuns: 500_000,
     /** The deliveries that wait for an acknowledgement. Beyond it, each client has only one. */
     flights: 200_000,
-    /** The ids of QoS 2 messages that wait for PUBREL. Beyond it, each client has only one. */
+    /** The ids of QoS 2 messages that wait for PUBREL. Beyond it, each client has only `receivedIdsWhenShort`. */
     receivedIds: 500_000,
+    receivedIdsWhenShort: 32,
   },
 
   /** The time for which a host and a coordinator may be out of touch. The host then closes the connections, and the coordinator sends their wills. */

@@ -61,7 +61,8 @@ export class KafkaConversions {
     // One bad producer must not stop backups and mirrors. The copy keeps the bytes and the offsets, as a batch that cannot be read either.
     if (isCopy && parts.reason !== "UNSUPPORTED")
       return [{ ...frame, bodyFormat: BodyFormat.quireRecords, batch: { ...frame.batch, compression: Compression.gzip } }];
-    throw new QuireError(parts.reason, `${parts.message}; to skip the batch, continue at offset ${endOffsetOf(frame)}`, { cause: parts });
+    const details = { offset: frame.baseOffset, nextOffset: endOffsetOf(frame) };
+    throw new QuireError(parts.reason, `${parts.message}; to skip the batch, continue at offset ${details.nextOffset}`, { details, cause: parts });
   }
 
   async #convert(frame: Frame, isPacked: boolean, bytesMax: number): Promise<Frame[]> {

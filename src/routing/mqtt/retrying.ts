@@ -5,6 +5,8 @@ import { awaitView } from "../await-view.js";
 import type { Routing } from "../routing.js";
 
 const DELAYS = { retryDelayMsMin: 20, retryDelayMsMax: 500 };
+/** After about half a minute at the earliest, so that no election is logged. */
+const LOGGED_FAILURE = 80;
 
 /** Returns an expected failure, and throws a bug again, which stops the process. */
 export function expected(thrown: unknown): QuireError {
@@ -25,6 +27,7 @@ export async function retrying<T>(routing: Routing, signal: AbortSignal, attempt
     } catch (thrown) {
       const error = expected(thrown);
       if (isFinal?.(error)) throw error;
+      if (failures === LOGGED_FAILURE) routing.mqttBroker.logger.warn({ reason: error.reason, why: error.message }, "MQTT messages are held up; trying again");
     }
     await pauseAfter(routing, failures, signal);
   }

@@ -3,7 +3,7 @@ import type { DropReason } from "../../../base/mqtt/losses.js";
 import { mqttLimits } from "../../../base/mqtt/mqtt-limits.js";
 import { isShared } from "../../../base/mqtt/names.js";
 import type { Backlogs } from "./backlogs.js";
-import { bytesOf, type Ledger } from "./ledger.js";
+import { bytesOf, bytesOfFilter, type Ledger } from "./ledger.js";
 import type { Flight, Refusal, ScanProgress, StepOf } from "./steps.js";
 import { packetIdOf, type StoredSession } from "./stored-session.js";
 
@@ -35,7 +35,7 @@ export class Deliveries {
       else if (ledger.isFull) continue;
       else if (isShared(filter)) session.shares = (session.shares ?? new Map()).set(filter, { grant, adopted: 0 });
       else session.subscriptions = session.subscriptions.concat(this.#backlogs.subscribe(session, filter, grant));
-      if (known === undefined) ledger.counts.bytes += bytesOf(filter);
+      if (known === undefined) ledger.counts.bytes += bytesOfFilter(filter);
       if (wantsRetained && !isShared(filter)) this.#setScan(session, filter, { cut, after: "", mappingsVersion });
     }
   }
@@ -44,7 +44,7 @@ export class Deliveries {
   unsubscribe(session: StoredSession, filters: readonly string[], reason: DropReason): void {
     for (const filter of filters) {
       const subscription = session.subscriptionOf(filter);
-      if (subscription !== undefined || session.shares?.has(filter)) this.#ledger.counts.bytes -= bytesOf(filter);
+      if (subscription !== undefined || session.shares?.has(filter)) this.#ledger.counts.bytes -= bytesOfFilter(filter);
       session.shares = without(session.shares, filter);
       if (subscription === undefined) continue;
       this.#setScan(session, filter, undefined);

@@ -1,3 +1,4 @@
+import { treeBytesOf } from "../../../base/mqtt/filter-tree.js";
 import type { CountDropped, DropReason } from "../../../base/mqtt/losses.js";
 import { mqttLimits } from "../../../base/mqtt/mqtt-limits.js";
 import type { Flight, Loan, SeatId } from "./steps.js";
@@ -23,6 +24,8 @@ const OBJECT_BYTES = 128;
 
 /** Returns the size with which an object with this content counts. It is never below the size in a snapshot. */
 export const bytesOf = (content: unknown): number => (content === undefined ? 0 : OBJECT_BYTES + Buffer.byteLength(JSON.stringify(content)));
+
+export const bytesOfFilter = (filter: string): number => bytesOf(filter) + treeBytesOf(filter);
 
 /** What the parts of a coordinator's state share. */
 export class Ledger {

@@ -28,8 +28,8 @@ export class SessionTable {
     this.expire(clientId);
     const former = this.byClientId.get(clientId);
     if (former?.isOpenTo(user) === false) return "other user";
-    // A known device may return to a full coordinator, unless the wills have doubled its size.
-    if (former === undefined ? ledger.isFull : ledger.counts.bytes + ledger.counts.outboxBytes > 2 * ledger.limits.sessionBytes) return "full";
+    // A full coordinator still takes known devices and sessions that end with their connection, until these have doubled its size.
+    if (former === undefined && expiryMs > 0 ? ledger.isFull : ledger.counts.bytes + ledger.counts.outboxBytes > 2 * ledger.limits.sessionBytes) return "full";
     // A host that works has ended the former connection by now, and has sent its will. A client that returns from a failed host has never been gone.
     if (former !== undefined) this.#unseat(former, "taken over", false);
     if (cleanStart) this.delete(clientId);
@@ -87,7 +87,8 @@ export class SessionTable {
     const { counts, limits } = this.#ledger;
     const connection = session.connection as Connection;
     if (session.received?.has(packetId)) return undefined;
-    if (counts.outboxBytes >= limits.outboxBytes || (counts.receivedIds >= limits.receivedIds && session.received !== undefined)) connection.isRefused = true;
+    const hasTooManyIds = counts.receivedIds >= limits.receivedIds && (session.received?.size ?? 0) >= limits.receivedIdsWhenShort;
+    if (counts.outboxBytes >= limits.outboxBytes || hasTooManyIds) connection.isRefused = true;
     if (connection.isRefused) return "full";
     session.received = (session.received ?? new Map()).set(packetId, this.#outbox.add(parcel, session.clientId, packetId));
     counts.receivedIds += 1;

@@ -1,5 +1,5 @@
 import type { Backlogs } from "./backlogs.js";
-import { bytesOf, type Ledger, type SeatEnd } from "./ledger.js";
+import { bytesOf, bytesOfFilter, type Ledger, type SeatEnd } from "./ledger.js";
 import type { Subscriber, Subscription } from "./match-list.js";
 import { Seats } from "./seats.js";
 import type { Loan, Membership, Place, Refusal, SeatId, StepOf } from "./steps.js";
@@ -185,4 +185,4 @@ export class SharedGroups {
   }
 }
 
-const sizeOf = ({ group, clientId }: Member): number => bytesOf(group.filter) + bytesOf(clientId);
+const sizeOf = ({ group, clientId }: Member): number => bytesOfFilter(group.filter) + bytesOf(clientId);

@@ -35,7 +35,9 @@ const PROPERTY_BYTES = 100;
 const BYTES_PER_TURN = 2_000 * KIB;
 const READ_BYTES = 16 * KIB;
 /** Each may hold a whole batch. */
-const READS_MAX = 32;
+const READS_MAX = 64;
+/** The reads of a source without a leader must leave room for the others. */
+const READS_PER_SOURCE = 8;
 const READ_MS_MAX = 3_000;
 
 /** Decodes each batch once for all subscribers and coordinators of a broker, and reads the records of backlogs. */
@@ -46,6 +48,7 @@ export class MessageCache {
   readonly #decoding = new InFlightMap<string, Promise<DecodedBatch>>();
   readonly #loading = new InFlightMap<string, Promise<StoredMessage | undefined>>();
   readonly #reads = new Slots(READS_MAX);
+  readonly #readsOfSource = new Map<ReplicaSetId, Slots>();
   #bytes = 0;
 
   constructor(routing: Routing) {
@@ -59,12 +62,16 @@ export class MessageCache {
 
   /** Waits as long as the source has no leader. Returns undefined if the record is gone. @throws QuireError when the broker stops */
   load(place: Place): Promise<StoredMessage | undefined> {
+    const ofSource = this.#readsOfSource.get(place.source) ?? new Slots(READS_PER_SOURCE);
+    this.#readsOfSource.set(place.source, ofSource);
     const read = async (): Promise<StoredMessage | undefined> => {
+      await ofSource.acquire();
       await this.#reads.acquire();
       try {
         return this.find(place) ?? (await this.#read(place));
       } finally {
         this.#reads.release();
+        ofSource.release();
       }
     };
     return shared(this.#loading, `${place.source}/${place.offset}`, () => retrying(this.#routing, this.#routing.mqtt.stopped, read));
@@ -81,7 +88,7 @@ export class MessageCache {
   async #read({ source, offset }: Place): Promise<StoredMessage | undefined> {
     const routing = this.#routing;
     const at = await newestPartitionAt(routing, source);
-    if (at === undefined) return undefined;
+    if (at === undefined) return void this.#readsOfSource.delete(source);
     // A feed has seen the record committed, but a new leader may not know the outcome of its transaction yet.
     const request = { ...at, offset: toOffset(offset), bytesMax: READ_BYTES, bytesMin: 0, waitMsMax: 0, kafkaCompressions: 0, uncommitted: true };
     const read = await fetch(routing, request, ownCall(countdown(routing.clock, READ_MS_MAX))).catch((thrown: unknown) => {

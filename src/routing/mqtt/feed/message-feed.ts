@@ -106,9 +106,20 @@ export class MessageFeed {
     const reader = follow(this.#routing, { topic, topicId, partition }, { kind: "offset", offset: start }, ownSessionCall(signal));
     try {
       for (;;) await this.#visitAll(source, await reader.next(PORTION_BYTES), signal);
+    } catch (thrown) {
+      if (!signal.aborted) await this.#skipUnreadable(source, expected(thrown));
+      throw thrown;
     } finally {
       reader.close();
     }
+  }
+
+  /** Nobody checks a compressed Kafka batch when it is written. Its damage must not stop the messages behind it. */
+  #skipUnreadable({ id, topic, partition }: Source, { reason, details, message }: QuireError): Promise<void> | undefined {
+    const [first, next] = [Number(details["offset"]), Number(details["nextOffset"])];
+    if ((reason !== "CORRUPT_BATCH" && reason !== "RECORD_TOO_LARGE") || Number.isNaN(next)) return undefined;
+    this.#routing.mqtt.dropped.count("foreign_record", next - first, { topic, partition, why: message });
+    return this.#advance(id, next);
   }
 
   async #visitAll(source: Source, { batches, fromOffset, nextOffset }: FollowedBatches, signal: AbortSignal): Promise<void> {

@@ -12,16 +12,24 @@ const NO_IDENTIFIERS: readonly number[] = [];
 export function deliveryOf(message: StoredMessage, grants: readonly Grant[], clientId: string): DraftDelivery | undefined {
   let granted = -1;
   let retain = false;
-  let identifiers = NO_IDENTIFIERS;
+  let identifiers: number[] | undefined;
   for (const grant of grants) {
     const { qos, noLocal, retainAsPublished, identifier } = optionsOf(grant);
     if (noLocal && message.clientId === clientId) continue;
     granted = Math.max(granted, qos);
     retain ||= retainAsPublished && message.retain;
-    if (identifier !== 0) identifiers = [...identifiers, identifier];
+    if (identifier !== 0 && identifiers?.push(identifier) === undefined) identifiers = [identifier];
   }
   if (granted < 0) return undefined;
-  return { message, qos: Math.min(granted, message.qos) as Qos, retain, packetId: 0, isDuplicate: false, identifiers, expirySeconds: undefined };
+  return {
+    message,
+    qos: Math.min(granted, message.qos) as Qos,
+    retain,
+    packetId: 0,
+    isDuplicate: false,
+    identifiers: identifiers ?? NO_IDENTIFIERS,
+    expirySeconds: undefined,
+  };
 }
 
 /** Returns the remaining Message Expiry Interval, or -1 if it has passed. An interval of 0 lasts a second, so that present subscribers get the message. */

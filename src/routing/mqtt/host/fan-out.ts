@@ -1,3 +1,4 @@
+import { sumOf } from "../../../base/algorithms/sum-of.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import { FilterTree } from "../../../base/mqtt/filter-tree.js";
 import type { StoredMessage } from "../../../base/mqtt/message.js";
@@ -55,7 +56,7 @@ export class FanOut implements FeedReceiver {
     const matches = this.#tree.match(message.name);
     const subscribers = matches.length > 1 ? merged(matches) : matches[0];
     subscribers?.forEach((grants, subscriber) => subscriber.offer(source, message, grants));
-    return subscribers?.size ?? 0;
+    return sumOf(matches, ({ size }) => size);
   }
 
   close(): void {
@@ -69,7 +70,9 @@ export class FanOut implements FeedReceiver {
 }
 
 function merged(matches: readonly Subscribers[]): Subscribers {
-  const all: Subscribers = new Map();
-  for (const subscribers of matches) for (const [subscriber, grants] of subscribers) all.set(subscriber, all.get(subscriber)?.concat(grants) ?? grants);
+  const all = new Map<LiveSubscriber, Grant[]>();
+  for (const subscribers of matches) {
+    for (const [subscriber, grants] of subscribers) if (all.get(subscriber)?.push(...grants) === undefined) all.set(subscriber, [...grants]);
+  }
   return all;
 }

@@ -1,5 +1,6 @@
 import { without } from "../../../base/algorithms/without.js";
 import { QuireError } from "../../../base/errors.js";
+import { treeBytesOf } from "../../../base/mqtt/filter-tree.js";
 import type { Qos } from "../../../base/mqtt/message.js";
 import { mqttLimits } from "../../../base/mqtt/mqtt-limits.js";
 import { isShared } from "../../../base/mqtt/names.js";
@@ -21,7 +22,7 @@ export class Subscriptions {
   readonly #scans: RetainedScans;
   readonly #grants = new Map<string, Grant>();
   #members: Map<string, GroupMember> | undefined;
-  #filterChars = 0;
+  #filterBytes = 0;
 
   constructor(session: SessionParts, sender: Sender) {
     this.#session = session;
@@ -97,7 +98,7 @@ export class Subscriptions {
   }
 
   #hasRoomFor(filter: string, refused: number): boolean {
-    return this.#grants.size + refused < mqttLimits.subscriptionsPerSession && this.#filterChars + filter.length <= mqttLimits.filterCharsPerSession;
+    return this.#grants.size + refused < mqttLimits.subscriptionsPerSession && this.#filterBytes + sizeOf(filter) <= mqttLimits.filterBytesPerSession;
   }
 
   async #denial(filter: string): Promise<QuireError | undefined> {
@@ -136,22 +137,28 @@ export class Subscriptions {
   }
 
   #put(filter: string, grant: Grant): void {
-    if (!this.#grants.has(filter)) this.#filterChars += filter.length;
+    if (!this.#grants.has(filter)) this.#filterBytes += sizeOf(filter);
     this.#grants.set(filter, grant);
   }
 
   #remove(filter: string): boolean {
     if (!this.#grants.delete(filter)) return false;
-    this.#filterChars -= filter.length;
+    this.#filterBytes -= sizeOf(filter);
     this.#scans.delete(filter);
     this.#session.host.fanOut.remove(filter, this.#sender);
     return true;
   }
 }
 
+const sizeOf = (filter: string): number => filter.length + treeBytesOf(filter);
+
 function tooManySubscriptions(): QuireError {
-  const { subscriptionsPerSession: limit, filterCharsPerSession } = mqttLimits;
-  return new QuireError("QUOTA_EXCEEDED", `a session may have ${limit} subscriptions with ${filterCharsPerSession} characters in all; use wildcards`, {
-    details: { limit },
-  });
+  const { subscriptionsPerSession: limit, filterBytesPerSession } = mqttLimits;
+  return new QuireError(
+    "QUOTA_EXCEEDED",
+    `a session may have ${limit} subscriptions with ${filterBytesPerSession} bytes of memory in all; use fewer or shorter filters`,
+    {
+      details: { limit },
+    },
+  );
 }

@@ -226,8 +226,21 @@ test("no message overtakes one that a full outbox has refused", () => {
   assert.equal(receive(2), undefined);
 });
 
-test("a full coordinator refuses new sessions, and lets known devices return", () => {
+test("a full coordinator refuses only new lasting sessions", () => {
   const replicas = new Replicas({ sessionBytes: 200 });
   replicas.subscribed("a", "f");
-  assert.deepEqual([replicas.connect("b"), replicas.connect("a")], ["full", undefined]);
+  assert.deepEqual([replicas.connect("b"), replicas.connect("a"), replicas.connect("c", { expiryMs: 0 })], ["full", undefined, undefined]);
+});
+
+test("each level of a filter with wildcards counts towards the size of a coordinator", () => {
+  const replicas = new Replicas({ sessionBytes: 3_000 });
+  replicas.subscribed("a", `${"/".repeat(63)}+`);
+  assert.equal(replicas.connect("b"), "full");
+});
+
+test("a client that hoards packet ids leaves others their share", () => {
+  const replicas = new Replicas({ receivedIds: 3, receivedIdsWhenShort: 2 });
+  const accepted = (clientId: string) => [1, 2, 3, 4].filter((packetId) => !replicas.ask(clientId, { kind: "receive", packetId, parcel: PARCEL })).length;
+  for (const clientId of CLIENTS) replicas.connect(clientId);
+  assert.deepEqual(CLIENTS.map(accepted), [3, 2, 2]);
 });
