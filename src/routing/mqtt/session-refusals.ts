@@ -17,3 +17,5 @@ export function coordinatorFull(): QuireError {
   const message = `the sessions of a coordinator have reached their limit of ${limit} bytes; delete unused sessions, or lower mqtt.sessionExpiryMsMax`;
   return new QuireError("QUOTA_EXCEEDED", message, { details: { limit } });
 }
+
+export const leftBehind = (): QuireError => new QuireError("THROTTLED", "the connection has ended while too many messages waited for their topics");

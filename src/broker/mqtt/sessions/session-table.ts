@@ -30,6 +30,7 @@ export class SessionTable {
     if (former?.isOpenTo(user) === false) return "other user";
     // A full coordinator still takes known devices and sessions that end with their connection, until these have doubled its size.
     if (former === undefined && expiryMs > 0 ? ledger.isFull : ledger.counts.bytes + ledger.counts.outboxBytes > 2 * ledger.limits.sessionBytes) return "full";
+    const owesWill = former?.will !== undefined && (former.isOnline || !cleanStart);
     // A host that works has ended the former connection by now, and has sent its will. A client that returns from a failed host has never been gone.
     if (former !== undefined) this.#unseat(former, "taken over", false);
     if (cleanStart) this.delete(clientId);
@@ -41,7 +42,7 @@ export class SessionTable {
     session.expiryMs = expiryMs;
     this.#setWill(session, will);
     for (const subscription of session.subscriptions) if (subscription.isResting) subscription.skipBacklog();
-    this.#setConnection(session, { host, seat, epoch, window, isPresent, repeatsThrough: session.lastFlight });
+    this.#setConnection(session, { host, seat, epoch, window, isPresent, owesWill, repeatsThrough: session.lastFlight });
     this.#deliveries.fill(session);
     return undefined;
   }
@@ -53,7 +54,8 @@ export class SessionTable {
     return session;
   }
 
-  disconnect(session: StoredSession, sendsWill: boolean, expiryMs = session.expiryMs): void {
+  disconnect(session: StoredSession, will: boolean | "if owed", expiryMs = session.expiryMs): void {
+    const sendsWill = will === "if owed" ? session.connection?.owesWill : will;
     this.#setConnection(session, undefined);
     session.expiryMs = expiryMs;
     if (!sendsWill) this.#setWill(session, undefined);

@@ -82,7 +82,8 @@ export type SeatRequest =
       /** The latest cluster time at which the host has got the CONNECT. Only the leader reads it. */
       readonly arrivedMs?: number;
     }
-  | { readonly kind: "disconnect"; readonly sendsWill: boolean; readonly expiryMs?: number | undefined }
+  /** `if owed` is for a connection without a CONNACK. Its will is sent only in place of one that it has cancelled. */
+  | { readonly kind: "disconnect"; readonly sendsWill: boolean | "if owed"; readonly expiryMs?: number | undefined }
   /** The leader replaces the host's cut with its own, which is not earlier, and adds the id of the request. */
   | { readonly kind: "subscribe"; readonly filters: readonly Subscribing[]; readonly cut: Cut; readonly mappingsVersion?: number; readonly request?: number }
   | { readonly kind: "unsubscribe"; readonly filters: readonly string[] }

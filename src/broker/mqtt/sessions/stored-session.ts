@@ -11,6 +11,8 @@ export interface Connection extends SeatId {
   readonly isPresent: boolean;
   /** An earlier connection may have sent the flights up to this serial. */
   readonly repeatsThrough: number;
+  /** Whether the connection has cancelled the will of an earlier one. */
+  readonly owesWill: boolean;
   /** Set after a refused message, which later ones must not overtake. */
   isRefused?: true;
   /** The id of the last `subscribe` request. Its repetition has a later cut, whose retained messages would precede older ones of the backlog. */

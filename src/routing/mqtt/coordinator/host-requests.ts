@@ -60,7 +60,7 @@ export class HostRequests implements LineEvents {
         writer.write(step, applied);
         return hosts.left(step);
       case "acknowledge":
-        return writer.write(step, applied, { mayLinger: step.released.length === 0 && hasRoom(tables.sessions.seats.get(step)) });
+        return writer.write(step, applied, { mayLinger: step.released.length === 0 && !tables.ledger.isCrowded && hasRoom(tables.sessions.seats.get(step)) });
       default:
         return writer.write(step, applied);
     }

@@ -3,6 +3,7 @@ import type { ReplicaSetId } from "../../../base/ids.js";
 import { FilterTree } from "../../../base/mqtt/filter-tree.js";
 import type { StoredMessage } from "../../../base/mqtt/message.js";
 import type { Grant } from "../../../base/mqtt/subscription.js";
+import type { Timer } from "../../../base/ports.js";
 import type { Cut } from "../../../broker/mqtt/sessions/steps.js";
 import type { Routing } from "../../routing.js";
 import { type FeedReceiver, MessageFeed } from "../feed/message-feed.js";
@@ -25,18 +26,24 @@ export class FanOut implements FeedReceiver {
     this.#routing = routing;
   }
 
-  /** Calls `begin` when the feed has passed every acknowledged message of these filters. Subscriptions that it adds begin at the cut. @throws QuireError */
-  async atCut(filters: readonly string[], begin: (cut: Cut) => void): Promise<void> {
+  /**
+   * Calls `begin` when the feed has passed every acknowledged message of these filters. Subscriptions that it adds begin at the cut.
+   *
+   * @param waitMsMax the time after which they begin without one
+   * @throws QuireError
+   */
+  async atCut(filters: readonly string[], waitMsMax: number | undefined, begin: (cut: Cut) => void): Promise<void> {
     if (filters.length === 0) return begin([]);
     this.#routing.mqtt.stopped.throwIfAborted();
     this.#feed ??= new MessageFeed(this.#routing, this);
     const feed = this.#feed;
     this.#cutting += 1;
+    let timer: Timer | undefined;
     try {
-      const cut = await this.#routing.mqtt.ranges.cutFor(filters);
-      await feed.reach(cut);
-      begin(feed.at(cut));
+      const late = new Promise<Cut>((resolve) => (timer = waitMsMax === undefined ? undefined : this.#routing.clock.after(waitMsMax, () => resolve([]))));
+      begin(feed.at(await Promise.race([this.#reachEnds(feed, filters), late])));
     } finally {
+      timer?.cancel();
       this.#cutting -= 1;
       this.#closeIfUnused();
     }
@@ -62,6 +69,12 @@ export class FanOut implements FeedReceiver {
   close(): void {
     this.#feed?.close();
     this.#feed = undefined;
+  }
+
+  async #reachEnds(feed: MessageFeed, filters: readonly string[]): Promise<Cut> {
+    const cut = await this.#routing.mqtt.ranges.cutFor(filters);
+    await feed.reach(cut);
+    return cut;
   }
 
   #closeIfUnused(): void {

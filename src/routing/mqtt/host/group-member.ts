@@ -1,7 +1,7 @@
 import type { QuireError } from "../../../base/errors.js";
 import { withoutShare } from "../../../base/mqtt/names.js";
 import { type Grant, grantedQos } from "../../../base/mqtt/subscription.js";
-import type { Loan } from "../../../broker/mqtt/sessions/steps.js";
+import type { Cut, Loan } from "../../../broker/mqtt/sessions/steps.js";
 import { expected } from "../retrying.js";
 import type { CoordinatorLine, SeatHolder } from "./coordinator-line.js";
 import { Outgoing } from "./outgoing.js";
@@ -31,12 +31,12 @@ export class GroupMember implements SeatHolder {
   /** Pending while loans are being claimed. Leaving then would lose them. */
   #claiming: Promise<unknown> | undefined;
 
-  /** @throws QuireError */
-  static async join(sharing: Sharing): Promise<GroupMember> {
+  /** @param knownCut where the group begins if it is new. Default: the present ends of its sources. @throws QuireError */
+  static async join(sharing: Sharing, knownCut?: Cut): Promise<GroupMember> {
     const { filter, session } = sharing;
     const { host, clientId, serial, epoch, isStored, inflightMax, call } = session;
     const line = host.lineOf(filter);
-    const cut = await host.routing.mqtt.ranges.cutFor([withoutShare(filter)]);
+    const cut = knownCut ?? (await host.routing.mqtt.ranges.cutFor([withoutShare(filter)]));
     return await line.arrive(
       { kind: "join", filter, clientId, session: serial, epoch, isStored, window: inflightMax, cut },
       { undo: { kind: "leave", stays: isStored }, signal: call.signal, seated: (seat, loans) => new GroupMember(sharing, line, seat, loans) },

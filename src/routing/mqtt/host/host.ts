@@ -49,8 +49,7 @@ export class Host implements Sessions, HostParts {
     };
     const session = await line.arrive(
       { kind: "connect", clientId, user: call.caller.principal ?? "", cleanStart, expiryMs, window: inflightMax, will, arrivedMs },
-      // The seat may have cancelled the will of a former connection, and the client is gone.
-      { undo: { kind: "disconnect", sendsWill: true }, signal, seated },
+      { undo: { kind: "disconnect", sendsWill: "if owed" }, signal, seated },
     );
     try {
       await session.resume(state as Connected);

@@ -9,7 +9,7 @@ import type { SessionCall } from "../../../security/session-call.js";
 import { expected } from "../retrying.js";
 import type { Connected, Given } from "../seat-notes.js";
 import type { Session, SessionClient, SessionClosing, SessionRequest } from "../session-port.js";
-import { seatEnded } from "../session-refusals.js";
+import { leftBehind, seatEnded } from "../session-refusals.js";
 import type { CoordinatorLine, SeatHolder } from "./coordinator-line.js";
 import type { Acknowledgement } from "./packet-window.js";
 import { Publisher } from "./publisher.js";
@@ -37,6 +37,7 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
   hasEnded = false;
   readonly #expiryMs: number;
   readonly #sinceMs: number;
+  #hasStarted = false;
   #endReason: QuireError | undefined;
   #closed: Promise<void> | undefined;
   #publisher: Publisher | undefined;
@@ -60,6 +61,7 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
   }
 
   start(): void {
+    this.#hasStarted = true;
     if (this.#endReason !== undefined) return this.client.end(this.#endReason);
     this.isRunning = !this.hasEnded;
     this.#sender?.pump();
@@ -70,6 +72,8 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
   }
 
   end(why: QuireError): void {
+    // The next connection begins after the takeover's time, and no message of this one may follow its messages.
+    if (why.reason === "MEMBER_FENCED" && this.#publisher?.isBusy) this.host.routing.clock.after(mqttLimits.takeoverMs / 2, () => this.#publisher?.giveUp(why));
     if (this.hasEnded) return;
     const wasRunning = this.isRunning;
     [this.hasEnded, this.isRunning, this.#endReason] = [true, false, why];
@@ -140,14 +144,16 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
   /** The will follows the last messages. A postponed one is left to the coordinator, which soon misses this broker. */
   async #close({ will, expiryMs }: SessionClosing): Promise<void> {
     const { line, seat } = this;
-    line.forget(seat);
     this.#sender?.close(this.#endReason?.reason === "BUFFER_FULL" ? "slow_subscriber" : "session_ended");
     const leaving = this.#subscriptions?.close(this.#expiryMs > 0 && expiryMs !== 0);
+    // Clients could otherwise leave a message behind with each of any number of connections.
+    if (this.host.memory.publishingBytes > 2 * mqttLimits.publishingBytesPerBroker) this.#publisher?.giveUp(leftBehind());
     await this.#publisher?.settled();
+    line.forget(seat);
     const last =
       will === "postpone"
         ? line.request(seat, { kind: "unsubscribe", filters: [] })
-        : line.request(seat, { kind: "disconnect", sendsWill: will === "send", expiryMs });
+        : line.request(seat, { kind: "disconnect", sendsWill: will === "send" && (this.#hasStarted || "if owed"), expiryMs });
     await Promise.all([last.catch(expected), leaving]);
   }
 

@@ -3,6 +3,7 @@ import { QuireError } from "../../../base/errors.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import type { MessageRecord } from "../../../base/mqtt/message-record.js";
 import { mqttLimits } from "../../../base/mqtt/mqtt-limits.js";
+import type { Timer } from "../../../base/ports.js";
 import { sizeLimitsFor } from "../../encode-batch.js";
 import type { Routing } from "../../routing.js";
 import { ownSessionCall } from "../../streams/own-session-call.js";
@@ -22,10 +23,13 @@ export interface LaneWriter {
   written(record: LaneRecord, error: QuireError | undefined): void;
 }
 
+const PURGE_MS = 100;
+
 /** Collects the messages of all connections into one `write` at a time for each source, which costs far less than a `write` for each message. */
 export class PublishLanes {
   readonly #routing: Routing;
   readonly #lanes = new Map<ReplicaSetId, Fifo<LaneRecord>>();
+  #purging: Timer | undefined;
 
   constructor(routing: Routing) {
     this.#routing = routing;
@@ -38,6 +42,21 @@ export class PublishLanes {
     if (known !== undefined) return;
     this.#lanes.set(source.id, lane);
     this.#routing.clock.soon(() => void this.#run(source, lane));
+  }
+
+  /** Frees the records of failed writers. A lane without a leader would keep them for minutes. */
+  purgeSoon(): void {
+    this.#purging ??= this.#routing.clock.after(PURGE_MS, () => {
+      this.#purging = undefined;
+      const failed: LaneRecord[] = [];
+      for (const lane of this.#lanes.values()) {
+        for (let left = lane.size; left > 0; left--) {
+          const record = lane.shift() as LaneRecord;
+          (record.writer.failure === undefined ? lane : failed).push(record);
+        }
+      }
+      for (const record of failed) record.writer.written(record, record.writer.failure);
+    });
   }
 
   async #run({ id, topic, partition }: Source, lane: Fifo<LaneRecord>): Promise<void> {

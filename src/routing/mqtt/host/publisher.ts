@@ -51,6 +51,10 @@ export class Publisher implements LaneWriter {
     this.#session = session;
   }
 
+  get isBusy(): boolean {
+    return this.#bytes > 0 || this.#waiting.size > 0;
+  }
+
   publish(message: Message, givenId: number, done: Publish["done"]): void {
     const { host, clientId } = this.#session;
     const record = recordOfMessage(message, clientId, host.routing.time.now().latestMs);
@@ -72,13 +76,13 @@ export class Publisher implements LaneWriter {
 
   /** Resolves when all messages so far have an outcome. */
   settled(): Promise<void> | undefined {
-    const isDue = (): boolean => this.#bytes === 0 && this.#waiting.size === 0;
-    return isDue() ? undefined : this.#until(isDue);
+    return this.isBusy ? this.#until(() => !this.isBusy) : undefined;
   }
 
   /** Refuses the messages that have not left this broker. The client repeats them elsewhere, and a late copy would follow its newer ones, or its will. */
   giveUp(why: QuireError): void {
     this.failure ??= why;
+    if (this.#inLanes > 0) this.#session.host.lanes.purgeSoon();
   }
 
   written(record: LaneRecord, error: QuireError | undefined): void {

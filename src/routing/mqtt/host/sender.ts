@@ -16,6 +16,9 @@ import { PacketWindow } from "./packet-window.js";
 import { retainedPage } from "./retained-page.js";
 import type { SessionParts } from "./session-parts.js";
 
+/** A message for many overlapping subscriptions takes the memory of several. */
+const weightOf = (queued: Outgoing | (() => void)): number => (typeof queued === "function" ? 1 : 1 + (queued.grants.length >>> 3));
+
 /** Sends the messages for one client in their order, as fast as its socket, its window and its quota allow. */
 export class Sender implements LiveSubscriber {
   readonly window: PacketWindow;
@@ -29,6 +32,7 @@ export class Sender implements LiveSubscriber {
   /** The live messages that wait for a SUBACK or for retained messages. */
   #held: Outgoing[] | undefined;
   #holds = 0;
+  #weight = 0;
   #lastFlight = 0;
   #isBusy = false;
   #outflow: CallOutflow | undefined;
@@ -45,9 +49,10 @@ export class Sender implements LiveSubscriber {
     const outgoing = new Outgoing(source, message.offset, grants);
     if (this.#holds === 0 && this.#queue.size === 0 && this.#maySend() && this.#send(outgoing, message)) return;
     const { memory } = session.host;
-    const limit = memory.queued < mqttLimits.queuedPerBroker ? session.queuedMax : Math.min(session.queuedMax, mqttLimits.queuedWhenShort);
-    if (this.queued >= limit) return this.#overflow(message, grants, limit);
-    memory.queued += 1;
+    // A queue may be as long as the free room, so the longest ones reach their limit first.
+    const limit = Math.min(session.queuedMax, Math.max(mqttLimits.queuedWhenShort, mqttLimits.queuedPerBroker - memory.queued));
+    if (this.#weight >= limit) return this.#overflow(message, grants, limit);
+    this.#count(weightOf(outgoing));
     (this.#held ?? this.#queue).push(outgoing);
   }
 
@@ -68,7 +73,7 @@ export class Sender implements LiveSubscriber {
   /** The caller bounds these messages. */
   add(next: Outgoing | (() => void)): void {
     if (this.#session.hasEnded) return typeof next === "function" ? next() : undefined;
-    this.#session.host.memory.queued += 1;
+    this.#count(weightOf(next));
     this.#queue.push(next);
     if (this.#queue.size === 1) this.pump();
   }
@@ -93,7 +98,7 @@ export class Sender implements LiveSubscriber {
 
   pump(): void {
     if (this.#isBusy) return;
-    const { routing, memory } = this.#session.host;
+    const { routing } = this.#session.host;
     this.#isBusy = true;
     for (let next = this.#queue.at(0); next !== undefined && this.#session.isRunning; next = this.#queue.at(0)) {
       if (typeof next === "function") next();
@@ -104,7 +109,7 @@ export class Sender implements LiveSubscriber {
         if (message === undefined) return this.#load(next);
         if (!this.#send(next, message)) break;
       }
-      if (this.#queue.shift() !== undefined) memory.queued -= 1;
+      if (this.#queue.shift() !== undefined) this.#count(-weightOf(next));
     }
     this.#isBusy = false;
   }
@@ -113,7 +118,7 @@ export class Sender implements LiveSubscriber {
   close(reason: DropReason): void {
     const { host, clientId } = this.#session;
     let lost = this.#held?.length ?? 0;
-    host.memory.queued -= this.queued;
+    this.#count(-this.#weight);
     this.#held = undefined;
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
       if (typeof next === "function") next();
@@ -126,6 +131,11 @@ export class Sender implements LiveSubscriber {
 
   get queued(): number {
     return this.#queue.size + (this.#held?.length ?? 0);
+  }
+
+  #count(weight: number): void {
+    this.#weight += weight;
+    this.#session.host.memory.queued += weight;
   }
 
   #maySend(): boolean {

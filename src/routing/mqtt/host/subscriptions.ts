@@ -15,6 +15,9 @@ import { RetainedScans } from "./retained-scans.js";
 import type { Sender } from "./sender.js";
 import type { SessionParts } from "./session-parts.js";
 
+/** A resumed session needs its cut only for QoS 0, so a source without a leader must not keep the device out. */
+const RESUME_MS = 3_000;
+
 /** The subscriptions of one connection. The methods must not overlap, except for `close`. They throw a QuireError if the connection must end. */
 export class Subscriptions {
   readonly #session: SessionParts;
@@ -39,8 +42,8 @@ export class Subscriptions {
     for (const [filter, grant] of grants) this.#put(filter, grant);
     for (const scan of scans) this.#scans.add({ scan, grant: this.#grants.get(scan.filter) as Grant, liveCut: [] });
     const filters = [...this.#grants.keys()];
-    await this.#goLive(filters, () => {});
-    for (const filter of filters.filter(isShared)) if ((await this.#denial(filter)) === undefined) await this.#join(filter);
+    await this.#goLive(filters, () => {}, RESUME_MS);
+    for (const filter of filters.filter(isShared)) if ((await this.#denial(filter)) === undefined) await this.#join(filter, []);
   }
 
   async subscribe(requests: readonly SubscriptionRequest[], done: (outcomes: readonly (Qos | QuireError)[]) => void): Promise<void> {
@@ -107,10 +110,10 @@ export class Subscriptions {
     return error ?? undefined;
   }
 
-  #goLive(filters: readonly string[], begun: (cut: Cut) => void): Promise<void> {
+  #goLive(filters: readonly string[], begun: (cut: Cut) => void, waitMsMax?: number): Promise<void> {
     const { fanOut } = this.#session.host;
     const plain = filters.filter((filter) => !isShared(filter));
-    return fanOut.atCut(plain, (cut) => {
+    return fanOut.atCut(plain, waitMsMax, (cut) => {
       if (this.#session.hasEnded) throw new QuireError("CANCELLED", "the connection has ended");
       for (const filter of plain) fanOut.add(filter, this.#sender, this.#grants.get(filter) as Grant);
       begun(cut);
@@ -126,11 +129,11 @@ export class Subscriptions {
     };
   }
 
-  async #join(filter: string): Promise<void> {
+  async #join(filter: string, cut?: Cut): Promise<void> {
     const session = this.#session;
     const [known, grant] = [this.#members?.get(filter), this.#grants.get(filter) as Grant];
     if (session.hasEnded) return;
-    const member = known ?? (await GroupMember.join({ session, sender: this.#sender, filter, grant }));
+    const member = known ?? (await GroupMember.join({ session, sender: this.#sender, filter, grant }, cut));
     member.sharing.grant = grant;
     if (session.hasEnded) await member.leave(session.isStored);
     else this.#members = (this.#members ?? new Map()).set(filter, member);
