@@ -19,6 +19,13 @@ client.on("message", (_, payload) => console.log(`read ${payload}`));
 
 const subscribe = (): void => void client.subscribe(name, { qos }, (error) => (error ? client.once("connect", subscribe) : console.log("subscribed")));
 if (role === "subscribe") client.once("connect", subscribe);
-// A refused message ends the process, and with it the test.
-for await (const line of createInterface({ input: process.stdin })) void client.publishAsync(name, line, { qos }).then(() => console.log("acked"));
+
+// MQTT.js rejects a message that it gets while it repeats older ones, if the connection closes meanwhile. "connect" follows the repetitions.
+let isReady = false;
+client.on("connect", () => (isReady = true)).on("close", () => (isReady = false));
+for await (const line of createInterface({ input: process.stdin })) {
+  if (!isReady) await new Promise((resolve) => client.once("connect", resolve));
+  // A refused message ends the process, and with it the test.
+  void client.publishAsync(name, line, { qos }).then(() => console.log("acked"));
+}
 process.exit();
