@@ -29,8 +29,10 @@ export interface EveryStepOptions extends StepFault {
   readonly repairAfterMs?: number | "never";
   readonly topic?: CreateTopicOptions;
   readonly listeners?: readonly ProtocolName[];
-  /** Gets a line with the number of steps. */
-  readonly report?: (line: string) => void;
+  /** The number of steps, if a run without a fault has counted them already. */
+  readonly steps?: number | undefined;
+  /** Gets the number of steps, and of those that have had the fault. */
+  readonly report?: (counts: { readonly steps: number; readonly tried: number }) => void;
 }
 
 export interface StepRun {
@@ -53,14 +55,14 @@ const STEP_KINDS: ReadonlySet<string> = new Set(["packet", "sync", "sync-folder"
 export async function atEveryStep(options: EveryStepOptions, script: (run: StepRun) => Promise<void>): Promise<void> {
   const { QUIRE_STEP: only, QUIRE_THOROUGH: thorough } = process.env;
   if (only !== undefined) return void (await runWithFault(options, Number(only), script));
-  const steps = await runWithFault(options, 0, script);
+  const steps = options.steps ?? (await runWithFault(options, 0, script));
   const stride = thorough === "1" ? 1 : options.stride;
   const first = Math.ceil(stride / 2);
   assert.ok(steps >= first, `the scenario has ${steps} steps, too few for a stride of ${stride}`);
   for (let step = first; step <= steps; step += stride) {
     assert.ok((await runWithFault(options, step, script)) >= step, `the run reaches step ${step} of ${steps}, like the run without a fault`);
   }
-  options.report?.(`${Math.floor((steps - first) / stride) + 1} of ${steps} steps`);
+  options.report?.({ steps, tried: Math.floor((steps - first) / stride) + 1 });
 }
 
 /** Returns the number of steps. Steps count from 1, so a run with `faultStep` 0 has no fault. */

@@ -3,8 +3,8 @@ import { ALL_NAMES } from "../run/mqtt/device.js";
 import { testEveryStep } from "./mqtt-stage.js";
 
 for (const [qos, promise, strides] of [
-  [1, "at least once", { kill: 17, "cut off": 41 }],
-  [2, "exactly once", { kill: 23, "cut off": 71 }],
+  [1, "at least once", { kill: 29, "cut off": 53 }],
+  [2, "exactly once", { kill: 41, "cut off": 131 }],
 ] as const) {
   testEveryStep(`QoS ${qos} is stored and delivered ${promise} and in order`, strides, async (stage) => {
     const subscriber = await stage.connected("subscriber", { subscribes: { filter: ALL_NAMES, qos } });

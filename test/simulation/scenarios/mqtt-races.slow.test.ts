@@ -218,10 +218,12 @@ for (const [moment, qos] of [
     const filter = stage.coordinated((number) => `$share/group${number}/${ALL_NAMES}`, leader);
     const member = await stage.connected("member", { subscribes: { filter, qos } });
     const publisher = await stage.connected("publisher", {}, leader);
-    if (moment === "claimed") scenario.network.faults.oneWay([accepting.machine.name], [coordinator.machine.name]);
     const sent = publisher.publish(qos);
-    if (moment === "claimed") await scenario.sleep(SLOW_MS);
-    else await stage.when(() => member.received.length + tablesOf(coordinator).ledger.counts.flights > 0);
+    await stage.when(() => tablesOf(leader).ledger.counts.flights > 0);
+    if (moment === "claimed") {
+      scenario.network.faults.oneWay([accepting.machine.name], [coordinator.machine.name]);
+      await scenario.sleep(SLOW_MS);
+    } else await stage.when(() => member.received.length + tablesOf(coordinator).ledger.counts.flights > 0);
     accepting.process?.die("power");
     member.reconnect();
     await stage.delivered(publisher, member);

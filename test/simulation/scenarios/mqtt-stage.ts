@@ -8,7 +8,7 @@ import { leftovers, stateComparer } from "../run/mqtt/broker-states.js";
 import { ALL_NAMES, Device, type DevicePlan } from "../run/mqtt/device.js";
 import { prepareMqtt } from "../run/mqtt/prepare-mqtt.js";
 import type { SimBroker } from "../run/sim-broker.js";
-import { atEveryStep, runWithFault, type StepFault, type StepRun } from "./every-step.js";
+import { atEveryStep, type EveryStepOptions, runWithFault, type StepFault, type StepRun } from "./every-step.js";
 import { MINUTE_MS, numbers, SECOND_MS } from "./scenario.js";
 
 /** Shorter than a cut, so that a device has moved on when its former host returns. */
@@ -118,11 +118,16 @@ export function testEveryStep(
   strides: Record<StepFault["action"], number>,
   script: (stage: MqttStage, fault: StepFault) => Promise<void>,
 ): void {
+  let steps: number | undefined;
   for (const action of ["kill", "cut off"] as const) {
     for (const victim of ["accepting broker", "coordinator", "leader"] as const) {
       test(`${claim} after "${action}" of the ${victim} at any step`, async (context) => {
         const options = { action, victim, stride: strides[action], repairAfterMs: action === "kill" ? "never" : CUT_MS, listeners: ["mqtt"] } as const;
-        await atEveryStep({ ...options, report: (line) => context.diagnostic(line) }, async (run) => script(await MqttStage.prepare(run), options));
+        const report: EveryStepOptions["report"] = (counts) => {
+          steps = counts.steps;
+          context.diagnostic(`${counts.tried} of ${steps} steps`);
+        };
+        await atEveryStep({ ...options, steps, report }, async (run) => script(await MqttStage.prepare(run), options));
       });
     }
   }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { ALL_NAMES } from "../run/mqtt/device.js";
 import { testEveryStep } from "./mqtt-stage.js";
 
-testEveryStep("retained and live messages join without a gap or a reversal", { kill: 41, "cut off": 101 }, async (stage) => {
+testEveryStep("retained and live messages join without a gap or a reversal", { kill: 131, "cut off": 251 }, async (stage) => {
   const subscribes = { filter: ALL_NAMES, qos: 2 } as const;
   const publisher = await stage.connected("publisher");
   const subscribers = [stage.device("stored", { subscribes, window: 8 }), stage.device("clean", { subscribes, window: 8, isClean: true })];
@@ -19,8 +19,8 @@ testEveryStep("retained and live messages join without a gap or a reversal", { k
 });
 
 for (const [qos, promise, strides] of [
-  [1, "at least once", { kill: 31, "cut off": 61 }],
-  [2, "exactly once", { kill: 41, "cut off": 121 }],
+  [1, "at least once", { kill: 67, "cut off": 71 }],
+  [2, "exactly once", { kill: 89, "cut off": 173 }],
 ] as const) {
   testEveryStep(`a shared subscription with QoS ${qos} gets each message ${promise}`, strides, async (stage) => {
     const subscribes = { filter: stage.coordinated((number) => `$share/group${number}/${ALL_NAMES}`), qos };

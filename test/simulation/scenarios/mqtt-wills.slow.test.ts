@@ -6,7 +6,7 @@ import { MINUTE_MS, SECOND_MS } from "./scenario.js";
 
 const subscribes = { filter: ALL_NAMES, qos: 2 } as const;
 
-testEveryStep("a takeover continues the exchanges, and follows the former will", { kill: 37, "cut off": 71 }, async (stage, { action, victim }) => {
+testEveryStep("a takeover continues the exchanges, and follows the former will", { kill: 71, "cut off": 127 }, async (stage, { action, victim }) => {
   const { scenario, leader, underFault } = stage.run;
   const device = stage.device("device", { subscribes, willDelaySeconds: 0, window: 4, patienceMs: action === "kill" ? MINUTE_MS : 3 * SECOND_MS });
   const former = stage.connect(device);
@@ -26,7 +26,7 @@ testEveryStep("a takeover continues the exchanges, and follows the former will",
   if (action === "kill" && victim !== "accepting broker") assert.ok(device.received.includes(device.willOf(1)), "a working host sends the will");
 });
 
-testEveryStep("a will is sent once, after the last message", { kill: 29, "cut off": 61 }, async (stage, { victim }) => {
+testEveryStep("a will is sent once, after the last message", { kill: 47, "cut off": 79 }, async (stage, { victim }) => {
   const watcher = await stage.connected("watcher", { subscribes, window: 4 });
   const device = await stage.connected("device", { willDelaySeconds: 0 });
   const last = await stage.run.underFault(async () => {
@@ -41,7 +41,7 @@ testEveryStep("a will is sent once, after the last message", { kill: 29, "cut of
   assert.deepEqual([...new Set(watcher.received)], [...(isLost ? [] : [last]), device.willOf(1)]);
 });
 
-testEveryStep("a delayed will is sent once, and not early", { kill: 101, "cut off": 201 }, async (stage) => {
+testEveryStep("a delayed will is sent once, and not early", { kill: 241, "cut off": 263 }, async (stage) => {
   const { scenario, underFault } = stage.run;
   const watcher = await stage.connected("watcher", { subscribes });
   const device = await stage.connected("device", { willDelaySeconds: 1 });

@@ -6,7 +6,7 @@ import type { MappingsChange } from "../../../../src/cluster/mqtt-info.js";
 import { setMappings } from "../../../../src/routing/mqtt/mappings/change-mappings.js";
 import type { SimBroker } from "../sim-broker.js";
 
-/** Sets a mapping, and creates the coordinators. Fewer than the usual number save most of the time of a run. @throws QuireError */
+/** Sets a mapping, and creates the coordinators. Fewer than the usual number save much of the time of a run. @throws QuireError */
 export async function prepareMqtt(brokers: readonly SimBroker[], mapping: MappingsChange["mappings"][number], coordinators: number | "usual"): Promise<void> {
   const routing = brokers.find(({ replicas }) => replicas?.get(METADATA_REPLICA_SET)?.serving)?.routing ?? assert.fail("the cluster has a controller");
   await setMappings(routing, { expectedVersion: 0, mappings: [mapping], defaultPartitions: 0 }, ownCall(countdown(routing.clock, 15_000)));
