@@ -40,7 +40,7 @@ export const mqttMutants: readonly Mutant[] = [
     'done(true); done = () => {}; line.ask(seat, { kind: "release"',
   ),
   inCoordinator("6: CONNACK does not wait for the former will", "host-requests", "tables.outbox.byClient.get(step.clientId)", "[]"),
-  inHost("6: a will does not wait for the last messages", "hosted-session", "await this.#publisher?.settled();\n        const last", "const last"),
+  inHost("6: a will does not wait for the last messages", "hosted-session", "await this.#publisher?.settled();\n        line.forget", "line.forget"),
   inState("7: a device that returns from a dead broker has a will", "session-table", '"taken over", false', '"taken over", true'),
   inState("7: the devices of a dead broker have no will", "session-table", '"abandoned", true', '"abandoned", false'),
   inHost("8: a message for a full socket is dropped", "sender", "(this.#held ?? this.#queue).push(outgoing);", "this.#held?.push(outgoing);"),
