@@ -29,7 +29,7 @@ const PAUSES_MS = [2_000, 5_000, backupLimits.pauseMsMax, backupLimits.pauseMsMa
 const CALLS_AT_ONCE = 32;
 const EARLY_OFFSETS = "the offsets of Kafka's groups were read before the pause of commits, so transactional consumers may repeat records after a restore";
 
-const placesOf = ({ name, topicId, partitions }: Pick<TopicDescription, "name" | "topicId" | "partitions">): BackupPartition[] =>
+export const placesOf = ({ name, topicId, partitions }: Pick<TopicDescription, "name" | "topicId" | "partitions">): BackupPartition[] =>
   Array.from({ length: partitions }, (_, partition) => ({ topic: name, topicId, partition }));
 
 /** @throws QuireError NOT_READY if commits have disturbed every attempt; TOPIC_NOT_FOUND and GROUP_NOT_FOUND after a deletion during the capture */

@@ -7,6 +7,7 @@ import type { BackupCalls, RawSchedule } from "../client/backup/backup-calls.js"
 import type { Quire } from "../client/index.js";
 import { type Capture, capture } from "./capture.js";
 import { type CapturedAmqp, captureAmqp } from "./capture-amqp.js";
+import { captureMqtt } from "./capture-mqtt.js";
 import type { Destination } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
 import {
@@ -15,6 +16,7 @@ import {
   chainName,
   idOf,
   type Manifest,
+  type MqttBackup,
   type PartitionBackup,
   type ScheduleBackup,
   type TopicBackup,
@@ -41,12 +43,11 @@ export interface BackupResult {
   readonly warnings: readonly string[];
 }
 
-type ReadAmqp = (topics: Capture["topics"]) => Promise<CapturedAmqp>;
-
 interface Copied {
   readonly topics: TopicBackup[];
   readonly captured: Capture;
   readonly amqp: CapturedAmqp;
+  readonly mqtt: MqttBackup | undefined;
 }
 
 /** These two bound the memory: each partition has one chunk in it, for a moment twice. */
@@ -69,10 +70,10 @@ export async function createBackup(quire: Quire, destination: Destination, optio
     const run = new BackupRun(await quire.backupCalls(), destination, options);
     await run.begin(newest);
     const access = options.topics.length === 0 ? await readAccess(quire) : undefined;
-    const { topics, captured, amqp } = await run.copyAll(patterns.matches, (all) => captureAmqp(quire, all, options.topics.length === 0));
+    const { topics, captured, amqp, mqtt } = await run.copyAll(patterns.matches, quire);
     // The id decides which backup is the newest, even if the clock was set back.
     const id = idOf(Math.max(captured.timeMs, newest === undefined ? 0 : timeOf(newest) + 1));
-    const manifest = { id, clusterId: quire.clusterId, timeMs: captured.timeMs, writtenBytes: run.writtenBytes, topics, access, amqp: amqp.objects };
+    const manifest = { id, clusterId: quire.clusterId, timeMs: captured.timeMs, writtenBytes: run.writtenBytes, topics, access, amqp: amqp.objects, mqtt };
     checkLock();
     await destination.commit(manifest);
     return { manifest, pausedMs: captured.pausedMs, warnings: [...run.warnings, ...captured.warnings, ...amqp.warnings] };
@@ -120,7 +121,7 @@ class BackupRun implements CopyRun {
   }
 
   /** Notes the progress in the destination meanwhile. A note that cannot be written only means that more is copied again. */
-  async copyAll(isWanted: (topic: string) => boolean, readAmqp: ReadAmqp): Promise<Copied> {
+  async copyAll(isWanted: (topic: string) => boolean, quire: Quire): Promise<Copied> {
     let noting = Promise.resolve();
     let notedBytes = 0;
     const note = (): void => {
@@ -131,7 +132,7 @@ class BackupRun implements CopyRun {
     const timer = systemClock.every(NOTE_MS, note);
     try {
       for (let attempt = 1; ; attempt++) {
-        const copied = await this.#attempt(isWanted, readAmqp, attempt === CAPTURES_MAX);
+        const copied = await this.#attempt(isWanted, quire, attempt === CAPTURES_MAX);
         if (copied !== undefined) return copied;
       }
     } catch (thrown) {
@@ -144,13 +145,19 @@ class BackupRun implements CopyRun {
   }
 
   /** Returns undefined if the cluster has deleted something that belongs to the capture. The next attempt copies only what is new, so it is much shorter. */
-  async #attempt(isWanted: (topic: string) => boolean, readAmqp: ReadAmqp, isLast: boolean): Promise<Copied | undefined> {
+  async #attempt(isWanted: (topic: string) => boolean, quire: Quire, isLast: boolean): Promise<Copied | undefined> {
     try {
+      const mqtt = await captureMqtt(quire, this, isWanted);
       const captured = await capture(this.calls, isWanted);
-      const amqp = await readAmqp(captured.topics);
+      // A change of the mappings moves retained messages, perhaps into a partition that was already read.
+      if (mqtt !== undefined && mqtt.version !== (await quire.mqtt().mappings()).version) {
+        if (isLast) throw new QuireError("NOT_READY", `the MQTT mappings were changed during the last of ${CAPTURES_MAX} captures; try again`);
+        return undefined;
+      }
+      const amqp = await captureAmqp(quire, captured.topics, this.#options.topics.length === 0);
       const { topics, outdated } = await this.#copy(captured, amqp);
       const [first] = outdated;
-      if (first === undefined) return { topics, captured, amqp };
+      if (first === undefined) return { topics, captured, amqp, mqtt };
       if (!isLast) return undefined;
       const lostJobs = `jobs of ${first.name} were finished and deleted after each of ${CAPTURES_MAX} captures; try again, or pause its queue groups meanwhile`;
       const compacted = `compaction of ${first.name} has overtaken ${CAPTURES_MAX} captures; raise compactionLagMs of the topic`;

@@ -2,7 +2,7 @@ import { QuireError } from "../base/errors.js";
 import { decodeChunk, type StoredBatch } from "../client/backup/chunk-codec.js";
 import type { Store } from "../object-store/store.js";
 import { decodeDocument, encodeDocument, sha256 } from "./document.js";
-import { type Chain, type Chains, type Chunk, type Manifest, timeOf } from "./manifest.js";
+import { type Chain, type Chains, type Chunk, type Manifest, type SavedFile, timeOf } from "./manifest.js";
 
 const OWNER = "cluster.jsonl";
 const UNFINISHED = "backups/unfinished.jsonl";
@@ -53,7 +53,10 @@ export class Destination {
   /** Completes a backup. All its chunks must be written. */
   async commit(manifest: Manifest): Promise<void> {
     const hasHidden = manifest.topics.some(({ partitions }) => partitions.some(({ chain, tail }) => anyHidden(chain.chunks) || anyHidden(tail)));
-    await this.store.put(manifestKey(manifest.id), encodeDocument(manifest, { hasHidden, hasAmqp: manifest.amqp !== undefined }));
+    await this.store.put(
+      manifestKey(manifest.id),
+      encodeDocument(manifest, { hasHidden, hasAmqp: manifest.amqp !== undefined, hasMqtt: manifest.mqtt !== undefined }),
+    );
     await this.store.delete(UNFINISHED);
   }
 
@@ -79,9 +82,14 @@ export class Destination {
 
   /** @throws QuireError BACKUP_DAMAGED */
   async batches(key: string, chunk: Chunk): Promise<StoredBatch[]> {
+    return decodeChunk(await this.content(key, chunk));
+  }
+
+  /** @throws QuireError BACKUP_DAMAGED */
+  async content(key: string, file: SavedFile): Promise<Buffer> {
     const bytes = await this.store.get(key);
-    if (bytes === undefined || sha256(bytes) !== chunk.sha256) throw this.damaged(key, bytes === undefined ? "is missing" : "does not match its checksum");
-    return decodeChunk(bytes);
+    if (bytes === undefined || sha256(bytes) !== file.sha256) throw this.damaged(key, bytes === undefined ? "is missing" : "does not match its checksum");
+    return bytes;
   }
 
   damaged(key: string, problem: string): QuireError {

@@ -7,14 +7,16 @@ const FORMAT = 1;
 const HIDDEN_FORMAT = 2;
 /** The format of a manifest with AMQP objects. An earlier release would restore the queues as ordinary topics, without their bindings. */
 const AMQP_FORMAT = 3;
+/** The format of a manifest with MQTT. An earlier release would restore no sessions, and its `prune` would delete their files. */
+const MQTT_FORMAT = 4;
 
 export const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
 
 /** @throws QuireError UNSUPPORTED if the content is longer than a string can be */
-export function encodeDocument(content: object, { hasHidden = false, hasAmqp = false } = {}): Buffer {
+export function encodeDocument(content: object, { hasHidden = false, hasAmqp = false, hasMqtt = false } = {}): Buffer {
   const line = lineOf(content);
   return Buffer.concat([
-    Buffer.from(`${JSON.stringify({ format: hasAmqp ? AMQP_FORMAT : hasHidden ? HIDDEN_FORMAT : FORMAT, sha256: sha256(line) })}\n`),
+    Buffer.from(`${JSON.stringify({ format: hasMqtt ? MQTT_FORMAT : hasAmqp ? AMQP_FORMAT : hasHidden ? HIDDEN_FORMAT : FORMAT, sha256: sha256(line) })}\n`),
     line,
   ]);
 }
@@ -23,10 +25,10 @@ export function encodeDocument(content: object, { hasHidden = false, hasAmqp = f
 export function decodeDocument<Content>(name: string, bytes: Buffer): Content {
   const line = bytes.subarray(bytes.indexOf("\n") + 1);
   const { format, sha256: stated } = (parse(bytes.subarray(0, bytes.length - line.length)) ?? {}) as { format?: unknown; sha256?: unknown };
-  if (typeof format === "number" && format > AMQP_FORMAT) {
-    throw new QuireError("UNSUPPORTED", `${name} has format ${format}, and this release knows formats up to ${AMQP_FORMAT}; use the release that wrote it`);
+  if (typeof format === "number" && format > MQTT_FORMAT) {
+    throw new QuireError("UNSUPPORTED", `${name} has format ${format}, and this release knows formats up to ${MQTT_FORMAT}; use the release that wrote it`);
   }
-  const content = (format === FORMAT || format === HIDDEN_FORMAT || format === AMQP_FORMAT) && stated === sha256(line) ? parse(line) : undefined;
+  const content = [FORMAT, HIDDEN_FORMAT, AMQP_FORMAT, MQTT_FORMAT].includes(format as number) && stated === sha256(line) ? parse(line) : undefined;
   if (typeof content === "object" && content !== null) return content as Content;
   throw new QuireError("BACKUP_DAMAGED", `${name} does not match its checksum; replace it with a good copy, or delete it`);
 }

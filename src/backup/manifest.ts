@@ -3,14 +3,18 @@
 import type { AccessRule, Quota } from "../base/access/access.js";
 import type { Packed } from "../base/amqp/packed.js";
 import type { AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec } from "../base/amqp/topology.js";
+import type { MappingTable } from "../base/mqtt/mapping.js";
 import type { Range } from "../base/records/copied-batch.js";
 import type { FinishedJobs, RawQueue, RawSchedule } from "../client/backup/backup-calls.js";
 import type { TopicDescription } from "../client/index.js";
 
-/** A file with the batches of a range of offsets. Its first batch may begin before `from`. */
-export interface Chunk extends Range {
+export interface SavedFile {
   readonly sha256: string;
   readonly bytes: number;
+}
+
+/** A file with the batches of a range of offsets. Its first batch may begin before `from`. */
+export interface Chunk extends Range, SavedFile {
   readonly records: number;
   /** The latest time at which one of its batches was accepted. */
   readonly acceptedMsMax: number;
@@ -91,7 +95,7 @@ export interface TopicBackup extends Pick<TopicDescription, "name" | "topicId" |
   readonly partitions: readonly PartitionBackup[];
   readonly queues: readonly QueueBackup[];
   readonly schedules: readonly ScheduleBackup[];
-  /** The stored AMQP queues whose messages are in the topic. Only in format 3. */
+  /** The stored AMQP queues whose messages are in the topic. From format 3 on. */
   readonly amqpQueues?: readonly AmqpQueueBackup[] | undefined;
 }
 
@@ -99,6 +103,35 @@ export interface AccessBackup {
   readonly users: readonly { readonly name: string; readonly roles: readonly string[]; readonly hasPassword: boolean; readonly tokens: number }[];
   readonly rules: readonly AccessRule[];
   readonly quotas: readonly Quota[];
+}
+
+export interface RetainedBackup {
+  /** The files reflect all records before this offset, and perhaps later ones. */
+  readonly offset: number;
+  readonly messages: number;
+  readonly files: readonly SavedFile[];
+}
+
+export interface MqttTopicBackup {
+  readonly topicId: string;
+  /** For each partition, the offset from which its records are MQTT messages. 0 for further partitions. */
+  readonly firstOffsets: readonly number[];
+  /** For each partition. */
+  readonly retained: readonly RetainedBackup[];
+}
+
+export interface CoordinatorBackup {
+  readonly sessions: number;
+  /** The topics to which the sessions refer. */
+  readonly topicIds: readonly string[];
+  /** One for each page. */
+  readonly files: readonly SavedFile[];
+}
+
+/** The mappings are complete, also in a backup of chosen topics. */
+export interface MqttBackup extends MappingTable {
+  readonly topics: readonly MqttTopicBackup[];
+  readonly coordinators: readonly CoordinatorBackup[];
 }
 
 export interface Manifest {
@@ -111,8 +144,10 @@ export interface Manifest {
   readonly topics: readonly TopicBackup[];
   /** Absent in a backup of chosen topics. */
   readonly access?: AccessBackup | undefined;
-  /** Present exactly in format 3. */
+  /** From format 3 on. */
   readonly amqp?: AmqpBackup | undefined;
+  /** Present exactly in format 4. */
+  readonly mqtt?: MqttBackup | undefined;
 }
 
 /** The chains of partitions, by `chainName`. */
@@ -124,13 +159,19 @@ export const chunksOf = ({ carried, chain, tail }: PartitionBackup): Chunk[] => 
 
 export const chunkKey = (chain: string, { from, to, sha256 }: Pick<Chunk, "from" | "to" | "sha256">): string => `chunks/${chain}/${from}-${to}-${sha256}`;
 
+export const mqttKey = ({ bytes, sha256 }: SavedFile): string => chunkKey("mqtt", { from: 0, to: bytes, sha256 });
+
+export const mqttFilesOf = (topics: readonly MqttTopicBackup[] = [], coordinators: Iterable<CoordinatorBackup> = []): SavedFile[] =>
+  [...topics.flatMap(({ retained }) => retained), ...coordinators].flatMap(({ files }) => files);
+
 /** Returns all chunks of a backup, by their keys. */
-export const filesOf = ({ topics }: Manifest): Map<string, Chunk> =>
-  new Map(
-    topics.flatMap(({ topicId, partitions }) =>
+export const filesOf = ({ topics, mqtt }: Manifest): Map<string, SavedFile> =>
+  new Map([
+    ...topics.flatMap(({ topicId, partitions }) =>
       partitions.flatMap((partition, at) => chunksOf(partition).map((chunk) => [chunkKey(chainName(topicId, at), chunk), chunk] as const)),
     ),
-  );
+    ...mqttFilesOf(mqtt?.topics, mqtt?.coordinators).map((file) => [mqttKey(file), file] as const),
+  ]);
 
 /** Ids sort by time: `20260131-080000-123`, in UTC. */
 export const idOf = (timeMs: number): string => new Date(timeMs).toISOString().replace(/[-:Z]/g, "").replace(/[T.]/g, "-");

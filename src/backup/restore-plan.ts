@@ -4,7 +4,7 @@ import { sumOf } from "../base/algorithms/sum-of.js";
 import { settingsForCopy } from "../base/amqp/copy-settings.js";
 import { keyOfName } from "../base/amqp/descriptions.js";
 import { QuireError } from "../base/errors.js";
-import { AMQP_LEVEL, FILTERS_LEVEL, KAFKA_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
+import { AMQP_LEVEL, FILTERS_LEVEL, KAFKA_LEVEL, MQTT_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
 import { checkTopicName } from "../base/names.js";
 import { RESTORE_ORIGIN_PREFIX } from "../base/records/copied-batch.js";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../client/index.js";
@@ -12,9 +12,10 @@ import type { Destination } from "./destination.js";
 import { sha256 } from "./document.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { kafkaGroupsOf, kafkaGroupText } from "./kafka-offsets.js";
-import { type AccessBackup, chainName, chunkKey } from "./manifest.js";
+import { type AccessBackup, chainName, chunkKey, mqttFilesOf, mqttKey, type SavedFile } from "./manifest.js";
 import { Milestone } from "./milestones.js";
 import { namePatterns } from "./name-patterns.js";
+import { hasMqtt, type MqttPlan, planMqtt } from "./plan-mqtt.js";
 import { type AmqpPlan, planAmqp } from "./restore-amqp.js";
 import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";
 
@@ -24,7 +25,7 @@ export interface RestoreChoices {
   /** New names, by the names in the backup. */
   readonly renames: ReadonlyMap<string, string>;
   readonly replicasMax: number | undefined;
-  /** Whether to restore consumer groups, including Kafka's, queue groups, schedules and the AMQP objects. */
+  /** Whether to restore consumer groups, including Kafka's, queue groups, schedules, the AMQP objects and the state of MQTT. */
   readonly groups: boolean;
   /** Whether to restore users, rules and quotas, which a restore of chosen topics never does. */
   readonly access: boolean;
@@ -51,6 +52,7 @@ export interface RestorePlan {
   readonly groups: boolean;
   readonly access: AccessBackup | undefined;
   readonly amqp?: AmqpPlan;
+  readonly mqtt?: MqttPlan;
 }
 
 interface Inspected extends Pick<PlannedTopic, "action" | "milestones"> {
@@ -70,7 +72,8 @@ export const consumerGroupsOf = ({ partitions }: TopicPoint): string[] => [...ne
 /** @throws QuireError TOPIC_NOT_FOUND, TOPIC_ALREADY_EXISTS, NOT_ENOUGH_BROKERS, GROUP_NOT_EMPTY, BACKUP_DAMAGED, INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED */
 export async function planRestore(quire: Quire, destination: Destination, point: RestorePoint, choices: RestoreChoices): Promise<RestorePlan> {
   const sources = chooseTopics(point, choices);
-  await checkChunks(destination, sources);
+  const checkFile = await fileCheck(destination);
+  checkChunks(checkFile, sources);
   const existing = new Map((await quire.topics()).map((topic) => [topic.name, topic]));
   const topics: PlannedTopic[] = [];
   await forEachLimited(sources.entries(), CALLS_AT_ONCE, async ([at, chosen]) => {
@@ -96,7 +99,15 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   await checkFilters(quire, topics);
   const needsAccess = choices.access && choices.topics.length === 0 && !topics.some(({ milestones }) => milestones.includes(Milestone.access));
   const amqp = await amqpToRestore(quire, point, topics, choices);
-  return { point, topics, groups: choices.groups, access: needsAccess ? point.access : undefined, ...(amqp && { amqp }) };
+  const mqtt = choices.groups ? await mqttToRestore(quire, point, topics) : undefined;
+  for (const file of mqttFilesOf(mqtt?.retained, mqtt?.coordinators.values())) checkFile(mqttKey(file), file);
+  return { point, topics, groups: choices.groups, access: needsAccess ? point.access : undefined, ...(amqp && { amqp }), ...(mqtt && { mqtt }) };
+}
+
+async function mqttToRestore(quire: Quire, { mqtt }: RestorePoint, topics: readonly PlannedTopic[]): Promise<MqttPlan | undefined> {
+  if (mqtt === undefined || !hasMqtt(mqtt, topics)) return undefined;
+  await checkLevel(quire, MQTT_LEVEL, "the backup has the state of MQTT, which needs");
+  return await planMqtt(quire, mqtt, topics);
 }
 
 /** A renamed topic becomes an ordinary one, because the queue may still be in use with the original. */
@@ -141,14 +152,19 @@ function topicOptions({ partitions, replicas, writeQuorum, readQuorum, settings 
   return { partitions: partitions.length, settings, ...(replicasMax < replicas ? { replicas: replicasMax } : { replicas, writeQuorum, readQuorum }) };
 }
 
-async function checkChunks(destination: Destination, topics: readonly TopicPoint[]): Promise<void> {
+type CheckFile = (key: string, file: SavedFile) => void;
+
+async function fileCheck(destination: Destination): Promise<CheckFile> {
   const sizes = await destination.chunkSizes();
+  return (key, { bytes }) => {
+    if (sizes.get(key) !== bytes) throw destination.damaged(key, sizes.has(key) ? "has the wrong size" : "is missing");
+  };
+}
+
+function checkChunks(checkFile: CheckFile, topics: readonly TopicPoint[]): void {
   for (const { topicId, partitions } of topics) {
     for (const [at, partition] of partitions.entries()) {
-      for (const chunk of chunksFrom(partition, 0)) {
-        const key = chunkKey(chainName(topicId, at), chunk);
-        if (sizes.get(key) !== chunk.bytes) throw destination.damaged(key, sizes.has(key) ? "has the wrong size" : "is missing");
-      }
+      for (const chunk of chunksFrom(partition, 0)) checkFile(chunkKey(chainName(topicId, at), chunk), chunk);
     }
   }
 }

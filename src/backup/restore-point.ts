@@ -10,6 +10,7 @@ import {
   chunkKey,
   type GroupOffset,
   type Manifest,
+  type MqttBackup,
   type PartitionBackup,
   type TopicBackup,
   timeOf,
@@ -41,6 +42,7 @@ export interface RestorePoint {
   readonly topics: readonly TopicPoint[];
   readonly access: AccessBackup | undefined;
   readonly amqp?: AmqpBackup;
+  readonly mqtt?: MqttBackup;
   /** For each producer id, the first epoch whose transaction has a batch after `timeMs`. A producer has one transaction at a time. */
   readonly lateEpochs: ReadonlyMap<number, number>;
 }
@@ -51,9 +53,9 @@ const isIn = (ranges: readonly Range[], offset: number): boolean => ranges.some(
 export const belongsTo = (point: RestorePoint, { endOffset, omitted }: PartitionPoint, { batch, producerId, epoch }: StoredBatch): boolean =>
   batch.baseOffset < endOffset && !isIn(omitted, batch.baseOffset) && epoch < (point.lateEpochs.get(producerId) ?? Number.POSITIVE_INFINITY);
 
-export function pointOf({ id, timeMs, clusterId, topics, access, amqp }: Manifest): RestorePoint {
+export function pointOf({ id, timeMs, clusterId, topics, access, amqp, mqtt }: Manifest): RestorePoint {
   const points = topics.map((topic) => ({ ...topic, partitions: topic.partitions.map(wholePartition) }));
-  return { backup: id, laterBackup: undefined, timeMs, clusterId, topics: points, access, ...(amqp && { amqp }), lateEpochs: new Map() };
+  return { backup: id, laterBackup: undefined, timeMs, clusterId, topics: points, access, ...(amqp && { amqp }), ...(mqtt && { mqtt }), lateEpochs: new Map() };
 }
 
 const wholePartition = ({ chain, tail, open, ...rest }: PartitionBackup): PartitionPoint => ({ ...rest, chunks: [...chain.chunks, ...tail], omitted: open });
@@ -84,6 +86,7 @@ export async function pointAt(destination: Destination, timeMs: number): Promise
     later.amqp,
     [...topics.values()].flatMap(({ amqpQueues = [] }) => amqpQueues),
   );
+  const mqtt = earlier?.mqtt ?? (later.mqtt && onlyMappings(later.mqtt));
   return {
     backup: earlierId,
     laterBackup: laterId,
@@ -92,9 +95,13 @@ export async function pointAt(destination: Destination, timeMs: number): Promise
     topics: [...topics.values()],
     access: (earlier ?? later).access,
     ...(amqp && { amqp }),
+    ...(mqtt && { mqtt }),
     lateEpochs,
   };
 }
+
+/** The sessions and retained messages of a later backup may be ahead of the time. The restored records then give the retained messages. */
+const onlyMappings = (later: MqttBackup): MqttBackup => ({ ...later, topics: later.topics.map((topic) => ({ ...topic, retained: [] })), coordinators: [] });
 
 /** Leaves out the ranges of open transactions from which the later backup has a carried record. Only a committed record becomes a job. */
 async function withoutCarried(destination: Destination, chain: string, open: readonly Range[], later: PartitionBackup): Promise<readonly Range[]> {

@@ -14,12 +14,14 @@ import { addMilestone, Milestone } from "./milestones.js";
 import { restorableJobs } from "./restorable-jobs.js";
 import { restoreAccess } from "./restore-access.js";
 import { restoreAmqp } from "./restore-amqp.js";
+import { restoreMqtt } from "./restore-mqtt.js";
 import { type RestoreRun, restorePartition } from "./restore-partition.js";
 import { consumerGroupsOf, type PlannedTopic, type RestorePlan } from "./restore-plan.js";
 
 export interface RestoreOptions {
   readonly signal: AbortSignal;
   readonly onProgress?: (share: number, bytes: number) => void;
+  readonly onWarning?: (warning: string) => void;
 }
 
 const PARTITIONS_AT_ONCE = 4;
@@ -27,7 +29,8 @@ const CALLS_AT_ONCE = 16;
 const NO_JOBS = { finished: [], deadLetters: [] };
 
 /** @returns the users who need a new password or token @throws QuireError NOT_A_COPY if something else writes to a topic meanwhile; the reason of the signal */
-export async function runRestore(quire: Quire, destination: Destination, plan: RestorePlan, { signal, onProgress }: RestoreOptions): Promise<string[]> {
+export async function runRestore(quire: Quire, destination: Destination, plan: RestorePlan, options: RestoreOptions): Promise<string[]> {
+  const { signal, onProgress, onWarning } = options;
   const calls = await quire.backupCalls();
   const isWhole = calls.featureLevel >= WHOLE_COPIES_LEVEL;
   const totalBytes = sumOf(plan.topics, ({ bytes }) => bytes);
@@ -47,6 +50,7 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
   }
   for (const topic of topics) await topic.setOffsets(signal);
   await restoreKafkaOffsets(calls, plan.topics, signal);
+  if (plan.mqtt !== undefined) for (const warning of await restoreMqtt(quire, destination, plan.mqtt, signal)) onWarning?.(warning);
   if (plan.amqp !== undefined) await restoreAmqp(quire, plan.amqp, signal);
   const schedules = plan.topics.some(({ source }) => source.schedules.length > 0) ? await calls.schedules() : [];
   for (const topic of topics) {

@@ -31,7 +31,7 @@ export async function verifyBackups(destination: Destination, ids: readonly stri
       if (!known.has(key))
         known.set(
           key,
-          await destination.batches(key, chunk).then(
+          await destination.content(key, chunk).then(
             () => undefined,
             (thrown) => String(damageOf(thrown).details["problem"] ?? "has an invalid name"),
           ),

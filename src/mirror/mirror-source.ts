@@ -9,6 +9,7 @@ import type { QueueDescription, TopicDescription } from "../client/index.js";
 export interface SourceTopic
   extends Pick<TopicDescription, "name" | "topicId" | "partitions" | "replicas" | "settings" | "createdMs">,
     Partial<Pick<TopicDescription, "writeQuorum" | "readQuorum" | "amqpQueue">> {
+  readonly holdsMqtt?: boolean;
   /** Why the description is not complete. A copy with other settings could delete records that the source keeps. */
   readonly error?: QuireError;
 }

@@ -19,6 +19,7 @@ const CAUGHT_UP_CHECK_MS = 50;
 const UNMARKED_MS_MAX = 30_000;
 
 const AMQP_SOURCE = "belongs to an AMQP queue, and is copied as an ordinary topic, without the queue's arguments and bindings; see docs/mirror.md";
+const MQTT_SOURCE = "holds MQTT messages, and is copied as an ordinary topic, without mappings, retained messages and sessions; see docs/mirror.md";
 
 /** The queue would expire, drop and dead-letter the copied messages a second time. */
 const belongsToAmqpQueue = (topic: string, { vhost, name }: AmqpName): QuireError =>
@@ -142,6 +143,7 @@ export class Mirror {
       throw belongsToAmqpQueue(copyName, copy.amqpQueue);
     }
     if (source.amqpQueue !== undefined) this.context.findings.notice(source.name, AMQP_SOURCE);
+    else if (source.holdsMqtt) this.context.findings.notice(source.name, MQTT_SOURCE);
     if (mirror === undefined || copy === undefined || mirror.source.topicId !== source.topicId || mirror.copy.topicId !== copy.topicId) {
       if (mirror !== undefined) this.#drop(mirror);
       const origins = await this.#originsOf(source, round);

@@ -9,7 +9,11 @@ export function quireSource({ source, target }: Record<"source" | "target", Quir
   const jobs = new FinishedJobsReader(source);
   return {
     clusterId: source.clusterId,
-    topics: async (isChosen) => (await source.topics()).filter(({ name }) => isChosen(name)).map((topic) => ({ ...topic, settings: settingsForCopy(topic) })),
+    async topics(isChosen) {
+      const chosen = (await source.topics()).filter(({ name }) => isChosen(name));
+      const mapped = new Set((await (await source.backupCalls()).mqtt.sources()).topics.map(({ topic }) => topic));
+      return chosen.map((topic) => ({ ...topic, settings: settingsForCopy(topic), holdsMqtt: mapped.has(topic.name) }));
+    },
     read: (at, offset, options) => copier.read(at, offset, options),
     endOffsets: (topic) => source.topic(topic).offsets("latest"),
     queues: (topic) => source.queues(topic === undefined ? {} : { topic }),

@@ -103,6 +103,12 @@ export type BackupService = {
   readonly CaptureJobs: UnaryMethod<backup.CaptureJobsRequest, backup.CaptureJobsResponse>;
   readonly ExportBatches: UnaryMethod<backup.ExportBatchesRequest, backup.ExportBatchesResponse>;
   readonly RestoreJobs: UnaryMethod<backup.RestoreJobsRequest, messages.Empty>;
+  readonly ListMqttSources: UnaryMethod<backup.ListMqttSourcesRequest, backup.ListMqttSourcesResponse>;
+  readonly ExportMqttRetained: UnaryMethod<backup.ExportMqttRetainedRequest, backup.ExportMqttRetainedResponse>;
+  readonly RestoreMqttRetained: UnaryMethod<backup.RestoreMqttRetainedRequest, backup.RestoreMqttRetainedResponse>;
+  readonly ExportMqttSessions: UnaryMethod<backup.ExportMqttSessionsRequest, backup.ExportMqttSessionsResponse>;
+  readonly StageMqttSessions: UnaryMethod<backup.StageMqttSessionsRequest, messages.Empty>;
+  readonly RestoreMqttSessions: UnaryMethod<backup.RestoreMqttSessionsRequest, backup.RestoreMqttSessionsResponse>;
 };
 export const backupService = service<BackupService>("quire.v1.BackupService");
 

@@ -1,5 +1,7 @@
 /** The parsers for the files of a backup. A chunk is decoded only if it matches the checksum in its manifest. */
 import { decodeDocument, encodeDocument } from "../../src/backup/document.js";
+import { checkPage } from "../../src/broker/mqtt/sessions/backup/saved-rows.js";
+import { SAVED_ROWS } from "../support/mqtt/saved-rows.js";
 import type { Target } from "./target.js";
 
 export const backupTargets: readonly Target[] = [
@@ -8,5 +10,11 @@ export const backupTargets: readonly Target[] = [
     valid: () => [{ clusterId: "one" }, { id: "20260131-080000-123", topics: [{ name: "orders", partitions: [] }] }].map((content) => encodeDocument(content)),
     parse: (bytes) => decodeDocument("the manifest", bytes),
     refusals: ["BACKUP_DAMAGED", "UNSUPPORTED"],
+  },
+  {
+    name: "a page of saved MQTT sessions",
+    valid: () => [Buffer.from(JSON.stringify(SAVED_ROWS))],
+    parse: (bytes) => checkPage(bytes.toString(), () => true),
+    refusals: ["INVALID_FIELD"],
   },
 ];

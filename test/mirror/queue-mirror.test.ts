@@ -329,3 +329,11 @@ test("an AMQP queue is copied as an ordinary topic and group, and the mirror sto
   await round();
   assert.equal((await copy.queue("amqp").describe()).waiting, 1);
 });
+
+test("the mirror says that it copies a mapped topic without the state of MQTT", async (context) => {
+  const { quire, round } = await setUp(context, "jobs");
+  await quire.topic("jobs").create({ partitions: 1 });
+  await quire.mqtt().map("jobs/#", "jobs");
+  await quire.topic("jobs").send(1);
+  assert.match(await round(), /^jobs: holds MQTT messages.* without mappings, retained messages and sessions[^\n]*$/);
+});

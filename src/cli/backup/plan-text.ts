@@ -8,9 +8,9 @@ import { sumOf } from "../../base/algorithms/sum-of.js";
 import { printable } from "../../base/text/fit-text.js";
 import { formatBytes } from "../../base/text/format.js";
 import { paragraph, plural, table } from "../output/print.js";
-import { timeText } from "./summary.js";
+import { mqttCounts, mqttText, timeText } from "./summary.js";
 
-export const planFacts = ({ point, topics, access, amqp }: RestorePlan) => ({
+export const planFacts = ({ point, topics, access, amqp, mqtt }: RestorePlan) => ({
   backup: point.backup ?? null,
   laterBackup: point.laterBackup ?? null,
   timeMs: point.timeMs,
@@ -30,6 +30,7 @@ export const planFacts = ({ point, topics, access, amqp }: RestorePlan) => ({
   rules: access?.rules.length ?? 0,
   quotas: access?.quotas.length ?? 0,
   ...(amqp && { amqp: amqpFacts(amqp) }),
+  ...(mqtt && { mqtt: { ...mqttCounts(mqtt.table?.mappings.length ?? 0, mqtt.retained, mqtt.coordinators.values()), warnings: mqtt.warnings } }),
 });
 
 const amqpFacts = ({ vhosts, policies, exchanges, queues, bindings, paused }: AmqpPlan) => ({
@@ -52,7 +53,7 @@ function amqpLines({ vhosts, policies, exchanges, queues, bindings, paused }: Re
 
 /** @param wantedMs the time that the user has asked for */
 export function planText(plan: RestorePlan, wantedMs: number | undefined): string {
-  const { topics, users, rules, quotas, amqp } = planFacts(plan);
+  const { topics, users, rules, quotas, amqp, mqtt } = planFacts(plan);
   const rows = topics.map(({ name, from, action, partitions, replicas, bytes, consumerGroups, kafkaGroups, queueGroups, schedules }) => [
     name === from ? name : `${name} (was ${from})`,
     ...[action, partitions, replicas, consumerGroups.length + kafkaGroups.length, queueGroups.length, schedules.length, formatBytes(bytes)],
@@ -63,6 +64,7 @@ export function planText(plan: RestorePlan, wantedMs: number | undefined): strin
     table(["TOPIC", "ACTION", "PARTITIONS", "REPLICAS", "GROUPS", "QUEUES", "SCHEDULES", "TO COPY"], rows),
     `${plural(topics.length, "topic")} and ${formatBytes(sumOf(topics, ({ bytes }) => bytes))} to copy${access}.`,
     ...(amqp === undefined ? [] : amqpLines(amqp)),
+    ...(mqtt === undefined ? [] : [mqttText(mqtt), ...mqtt.warnings.map((warning) => paragraph(`Warning: ${printable(warning)}.`))]),
     ...(plan.topics.some(({ milestones }) => milestones.length > 0) ? ["The groups, schedules and users that an earlier run has completed are left out."] : []),
   ].join("\n\n");
 }

@@ -1,6 +1,6 @@
 import { formatBytes, formatDuration } from "../../base/text/format.js";
 import { destinationArgument, openStore, storeOptions } from "../backup/open-store.js";
-import { summaryOf } from "../backup/summary.js";
+import { mqttText, summaryOf } from "../backup/summary.js";
 import { command } from "../command-line/command.js";
 import { interruption } from "../command-line/signals.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
@@ -43,6 +43,7 @@ export const backupCreateCommand = command({
     for (const warning of warnings) printMessage(`Warning: ${warning}.`);
     const content = `${plural(summary.topics.length, "topic")}, ${plural(summary.records, "record")}, ${formatBytes(summary.bytes)}`;
     print(`Backup ${summary.id} is complete: ${content}. Wrote ${formatBytes(summary.writtenBytes)} to ${destination.store.name}.`);
+    if (summary.mqtt !== undefined) print(mqttText(summary.mqtt));
     if (pausedMs > 0) print(`Transactions waited for at most ${formatDuration(pausedMs)}.`);
   },
 });

@@ -25,7 +25,7 @@ export const restoreCommand = command({
     topic: { type: "string", array: true, requiresArg: true, describe: "Only these topics, without users, rules and quotas; * matches any text" },
     rename: { type: "string", array: true, requiresArg: true, describe: "OLD=NEW: restore a topic under another name" },
     replicas: { type: "number", requiresArg: true, describe: "At most this many replicas, for a smaller cluster" },
-    "no-groups": { type: "boolean", default: false, describe: "Leave out consumer groups, queue groups, schedules and AMQP objects" },
+    "no-groups": { type: "boolean", default: false, describe: "Leave out consumer groups, queue groups, schedules, AMQP objects and the state of MQTT" },
     "no-access": { type: "boolean", default: false, describe: "Leave out users, rules and quotas" },
     // Scripts may use `--groups=false` and `--access=false`, the only forms that an earlier release accepted.
     groups: { type: "boolean", default: true, hidden: true },
@@ -62,8 +62,10 @@ export const restoreCommand = command({
       const signal = interruption();
       const bar = showProgressBar("Restoring");
       const again = [`--backup ${point.backup}`, `--time @${point.timeMs}`][Number(point.laterBackup !== undefined)];
+      const warnings: string[] = [];
       const usersWithoutSecrets = await runRestore(quire, destination, plan, {
         signal,
+        onWarning: (warning) => warnings.push(warning),
         onProgress: (share, bytes) => bar.update(share, () => formatBytes(bytes)),
       })
         .finally(() => bar.stop())
@@ -72,7 +74,8 @@ export const restoreCommand = command({
           if (!signal.aborted) throw thrown;
         });
       if (usersWithoutSecrets === undefined) return;
-      if (args.json) return printJson({ ...planFacts(plan), usersWithoutSecrets });
+      if (args.json) return printJson({ ...planFacts(plan), usersWithoutSecrets, ...(warnings.length > 0 && { warnings }) });
+      for (const warning of warnings) printMessage(`Warning: ${warning}.`);
       print(`\nRestored ${plural(plan.topics.length, "topic")}.`);
       if (usersWithoutSecrets.length === 0) return;
       print(paragraph(`A backup has no secrets. Use quire user update and quire token create for these users: ${usersWithoutSecrets.join(", ")}`));

@@ -11,6 +11,7 @@ import { type TopicDescription, topicDescription } from "../admin/topic-descript
 import { configureQueue } from "../queue/configure-queue.js";
 import { type StoredBatch, storedBatches } from "./chunk-codec.js";
 import { type BackupClient, LeaderCalls } from "./leader-calls.js";
+import { MqttBackupCalls } from "./mqtt-backup-calls.js";
 
 /** @internal */
 export type { BackupPartition, CapturedPartition };
@@ -44,6 +45,7 @@ export interface ExportedPage {
 
 /** The calls of `quire backup` and `quire restore` that the rest of the client does not offer. backup.proto describes most of them. @internal */
 export class BackupCalls {
+  readonly mqtt: MqttBackupCalls;
   readonly #client: BackupClient;
   readonly #leaders: LeaderCalls;
   /** Falls if the offsets of all groups in this many partitions do not fit into a response. */
@@ -52,6 +54,7 @@ export class BackupCalls {
   constructor(client: BackupClient) {
     this.#client = client;
     this.#leaders = new LeaderCalls(client);
+    this.mqtt = new MqttBackupCalls(client);
   }
 
   get featureLevel(): number {

@@ -52,6 +52,7 @@ import { commitOffsets, fetchOffsets } from "./group-offsets.js";
 import { initProducer } from "./init-producer.js";
 import { JoinStream } from "./join-stream.js";
 import { MetadataFeed } from "./metadata-feed.js";
+import * as mqttBackup from "./mqtt-backup-service.js";
 import * as mqtt from "./mqtt-service.js";
 import * as operations from "./operations/operations-service.js";
 import { planMoves } from "./operations/plan-moves.js";
@@ -227,6 +228,12 @@ export function addBackupService(server: Pick<RpcServer, "addService">, edge: Ed
     CaptureJobs: reads(APPEND_MS, backup.captureJobs),
     ExportBatches: reads(ADMIN_MS, backup.exportBatches),
     RestoreJobs: writes(APPEND_MS, backup.restoreJobs),
+    ListMqttSources: reads(ADMIN_MS, mqttBackup.listSources),
+    ExportMqttRetained: reads(ADMIN_MS, mqttBackup.exportRetained),
+    RestoreMqttRetained: writes(ADMIN_MS, mqttBackup.restoreRetained),
+    ExportMqttSessions: reads(ADMIN_MS, mqttBackup.exportSessions),
+    StageMqttSessions: writes(ADMIN_MS, mqttBackup.stageSessions),
+    RestoreMqttSessions: writes(ADMIN_MS, mqttBackup.restoreSessions),
   });
 }
 

@@ -2,6 +2,7 @@ import { setMaxListeners } from "node:events";
 import type { ProducerIds } from "../producer-ids.js";
 import type { Routing } from "../routing.js";
 import { MqttOperator } from "./admin/mqtt-operator.js";
+import { SessionBackup } from "./backup/session-backup.js";
 import { Coordinators } from "./coordinator/coordinators.js";
 import { DroppedMessages } from "./dropped-messages.js";
 import { MessageCache } from "./feed/message-cache.js";
@@ -20,6 +21,7 @@ export class MqttRouting {
   readonly dropped: DroppedMessages;
   readonly mappings: Mappings;
   readonly retained: Retained;
+  readonly backup: SessionBackup;
   readonly ranges: SourceRanges;
   readonly cache: MessageCache;
   readonly coordinators: Coordinators;
@@ -35,6 +37,7 @@ export class MqttRouting {
     this.dropped = new DroppedMessages(routing);
     this.mappings = new LocalMappings(routing);
     this.retained = new Retained(routing, { mappings: this.mappings, calls: this.calls, dropped: this.dropped.count });
+    this.backup = new SessionBackup(routing, this.calls);
     this.ranges = new SourceRanges(routing, this.calls);
     this.cache = new MessageCache(routing);
     this.coordinators = new Coordinators(routing, this.lines, this.calls);
@@ -50,6 +53,7 @@ export class MqttRouting {
   close(): void {
     this.#stopping.abort(brokerStops());
     this.retained.close();
+    this.backup.close();
     this.coordinators.close();
     this.sessions.fanOut.close();
     this.lines.close();

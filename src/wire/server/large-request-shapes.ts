@@ -15,6 +15,8 @@ export const CONTENT_PATHS: ReadonlyMap<string, ContentPath> = new Map([
   ["/quire.v1.TransactionService/Transact", [1, 3, 2]],
   // batches.records
   ["/quire.v1.CopyService/WriteCopy", [6, 9]],
+  // records
+  ["/quire.v1.BackupService/RestoreMqttRetained", [3]],
 ]);
 
 /**

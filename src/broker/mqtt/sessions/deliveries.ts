@@ -10,7 +10,7 @@ import { packetIdOf, type StoredSession } from "./stored-session.js";
 type Unbound = Omit<Flight, "serial">;
 
 /** A flight with many subscriptions or a long name counts as several. */
-const weightOf = ({ grants, retainedName = "" }: Unbound): number => 1 + (grants.length >>> 4) + (retainedName.length >>> 6);
+export const weightOf = ({ grants, retainedName = "" }: Unbound): number => 1 + (grants.length >>> 4) + (retainedName.length >>> 6);
 
 /** The subscriptions of sessions, and the way of their messages from the backlog to the acknowledgement. */
 export class Deliveries {
@@ -23,7 +23,7 @@ export class Deliveries {
   }
 
   /** A full coordinator leaves out new subscriptions. */
-  subscribe(session: StoredSession, { filters, cut, mappingsVersion = 0, request }: StepOf<"subscribe">): void {
+  subscribe(session: StoredSession, { filters, cut, mappingsVersion = 0, request }: Omit<StepOf<"subscribe">, "kind" | "host" | "seat">): void {
     const ledger = this.#ledger;
     if (session.connection !== undefined && request !== undefined) {
       if (session.connection.lastSubscribe === request) return;
@@ -36,7 +36,7 @@ export class Deliveries {
       else if (isShared(filter)) session.shares = (session.shares ?? new Map()).set(filter, { grant, adopted: 0 });
       else session.subscriptions = session.subscriptions.concat(this.#backlogs.subscribe(session, filter, grant));
       if (known === undefined) ledger.counts.bytes += bytesOfFilter(filter);
-      if (wantsRetained && !isShared(filter)) this.#setScan(session, filter, { cut, after: "", mappingsVersion });
+      if (wantsRetained && !isShared(filter)) this.setScan(session, filter, { cut, after: "", mappingsVersion });
     }
   }
 
@@ -47,7 +47,7 @@ export class Deliveries {
       if (subscription !== undefined || session.shares?.has(filter)) this.#ledger.counts.bytes -= bytesOfFilter(filter);
       session.shares = without(session.shares, filter);
       if (subscription === undefined) continue;
-      this.#setScan(session, filter, undefined);
+      this.setScan(session, filter, undefined);
       this.#backlogs.unsubscribe(subscription, reason);
       session.subscriptions = session.subscriptions.toSpliced(session.subscriptions.indexOf(subscription), 1);
     }
@@ -61,7 +61,7 @@ export class Deliveries {
     const grants = [session.subscriptionOf(scan.filter)?.grant ?? 0];
     const retained = found.map(([retainedName, offset]) => ({ source, offset, grants, retainedName }));
     this.#bind(session, retained);
-    this.#setScan(session, scan.filter, rest);
+    this.setScan(session, scan.filter, rest);
     this.fill(session);
     return undefined;
   }
@@ -128,7 +128,7 @@ export class Deliveries {
   }
 
   /** A scan without sources has ended. */
-  #setScan(session: StoredSession, filter: string, progress: ScanProgress | undefined): void {
+  setScan(session: StoredSession, filter: string, progress: ScanProgress | undefined): void {
     const scan = progress?.cut.length ? { serial: this.#ledger.nextSerial(), filter, ...progress } : undefined;
     this.#ledger.counts.bytes += bytesOf(scan) - bytesOf(session.scans?.get(filter));
     session.scans = scan === undefined ? without(session.scans, filter) : (session.scans ?? new Map()).set(filter, scan);

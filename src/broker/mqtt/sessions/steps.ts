@@ -1,6 +1,7 @@
 /** The steps in the log of a coordinator. They are stored and sent as JSON. */
 import type { ReplicaSetId } from "../../../base/ids.js";
 import type { Grant } from "../../../base/mqtt/subscription.js";
+import type { RestoreStep } from "./backup/restore-steps.js";
 
 /** A record in a source. */
 export interface Place {
@@ -147,6 +148,7 @@ export type LeaderStep =
   | { readonly kind: "delete"; readonly clientId: string }
   /** Removes an offline member whose session no longer has the subscription. */
   | ({ readonly kind: "expel" } & Membership)
+  | RestoreStep
   | ({ readonly kind: "ship" } & Shipment)
   /** Removes parcels from the outbox, and ends the shipment to `source`. */
   | { readonly kind: "shipped"; readonly source?: ReplicaSetId; readonly parcels: readonly number[]; readonly failure?: "denied" | "refused" };
@@ -156,4 +158,4 @@ export type Step = SeatStep | LeaderStep;
 export type StepOf<Kind extends Step["kind"]> = Step & { readonly kind: Kind };
 
 /** Why a step has had no effect. */
-export type Refusal = "no seat" | "other user" | "full" | "unknown";
+export type Refusal = "no seat" | "other user" | "full" | "unknown" | "in use";

@@ -1,6 +1,7 @@
 /** The snapshot of a coordinator, as JSON. It keeps every order on which a later step depends. */
 import type { ReplicaSetId } from "../../../base/ids.js";
 import type { Grant } from "../../../base/mqtt/subscription.js";
+import type { RestoreState } from "./backup/restores.js";
 import type { Ledger } from "./ledger.js";
 import { type MatchList, type Subscription, Track } from "./match-list.js";
 import { OffsetRuns } from "./offset-runs.js";
@@ -52,9 +53,10 @@ interface Snapshot extends Pick<Ledger, "counts" | "dropped">, Pick<Outbox, "pro
   readonly groups: GroupRow[];
   readonly parcels: WaitingParcel[];
   readonly shipments: Shipment[];
+  readonly restores: RestoreState;
 }
 
-export function encodeTables({ ledger, backlogs, outbox, sessions, groups }: Tables): Buffer {
+export function encodeTables({ ledger, backlogs, outbox, sessions, groups, restores }: Tables): Buffer {
   const indexes = new Map<MatchList, number>();
   for (const list of backlogs.lists.values()) indexes.set(list, indexes.size);
   const rowOf = (subscription: Subscription): SubscriptionRow => {
@@ -75,6 +77,7 @@ export function encodeTables({ ledger, backlogs, outbox, sessions, groups }: Tab
     producer: outbox.producer,
     parcels: [...outbox.parcels.values()],
     shipments: [...outbox.shipments.values()],
+    restores: restores.state,
   };
   return Buffer.from(JSON.stringify(snapshot));
 }
@@ -118,6 +121,7 @@ export function decodeTables(content: Buffer): Tables {
   outbox.producer = snapshot.producer;
   ledger.counts = snapshot.counts;
   ledger.dropped = snapshot.dropped;
+  tables.restores.state = snapshot.restores;
   return tables;
 }
 

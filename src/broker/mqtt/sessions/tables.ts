@@ -1,5 +1,6 @@
 import { unreachable } from "../../../base/assert.js";
 import { Backlogs } from "./backlogs.js";
+import { Restores } from "./backup/restores.js";
 import { Deliveries } from "./deliveries.js";
 import { Ledger } from "./ledger.js";
 import { Outbox } from "./outbox.js";
@@ -16,6 +17,7 @@ export class Tables {
   readonly deliveries = new Deliveries(this.ledger, this.backlogs);
   readonly sessions = new SessionTable(this.ledger, this.deliveries, this.outbox);
   readonly groups = new SharedGroups(this.ledger, this.backlogs);
+  readonly restores: Restores = new Restores(this);
 
   apply(step: Step): Refusal | undefined {
     const { ledger } = this;
@@ -66,7 +68,7 @@ export class Tables {
     switch (step.kind) {
       case "time":
         ledger.time = step;
-        return undefined;
+        return void this.restores.expire();
       case "confirm":
         return undefined;
       case "match":
@@ -87,6 +89,10 @@ export class Tables {
         return sessions.delete(step.clientId);
       case "expel":
         return void groups.expel(step);
+      case "stage":
+        return this.restores.stage(step);
+      case "restore":
+        return this.restores.restore(step);
       case "ship":
         return void outbox.ship(step);
       case "shipped":

@@ -182,6 +182,14 @@ const BackupService = {
   CaptureJobs: { needs: ({ queueId }, lookup) => toListJobs(queueOf(lookup, queueId)) },
   ExportBatches: { needs: ({ partition }) => [onTopic("read", partition?.topic ?? "")] },
   RestoreJobs: { needs: ({ queueId }, lookup) => onQueue("delete", queueOf(lookup, queueId)), change: ({ queueId, partition }) => ({ queueId, partition }) },
+  // The handler leaves out the topics that the user may not see.
+  ListMqttSources: { needs: ({ withCoordinators }) => (withCoordinators ? [onCluster("describe")] : []) },
+  ExportMqttRetained: { needs: ({ topic }) => [onTopic("read", topic)] },
+  RestoreMqttRetained: { needs: ({ topic }) => [onTopic("write", topic), onTopic("alter", topic)] },
+  // The pages contain no payloads.
+  ExportMqttSessions: describesCluster,
+  StageMqttSessions: { ...altersCluster, change: ({ coordinator, number }) => ({ coordinator, number }) },
+  RestoreMqttSessions: { ...altersCluster, change: ({ coordinator }) => ({ coordinator }) },
 } satisfies ServiceRows<services.BackupService>;
 
 const StatisticsService = {

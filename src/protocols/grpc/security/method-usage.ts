@@ -5,7 +5,7 @@ import type { CopiedBatch } from "../../../base/records/copied-batch.js";
 import { type Amount, type MethodUsage, NEVER_WAITS } from "../../../listener/grpc/method-rules.js";
 import { bytesOfRecords } from "../../../security/quotas/bytes-of-records.js";
 import type { Usage } from "../../../security/quotas/meter.js";
-import type { ExportBatchesResponse } from "../../../wire/messages/backup-messages.js";
+import type { ExportBatchesResponse, ExportMqttRetainedResponse, RestoreMqttRetainedRequest } from "../../../wire/messages/backup-messages.js";
 import type { ReadCopyResponse, WriteCopyRequest } from "../../../wire/messages/copy-messages.js";
 import type { AppendRecord, AppendRequest } from "../../../wire/messages/data-messages.js";
 import type { FetchResponse, Init, ProduceRequest, RecordBatch, SubscribeRequest, SubscribeResponse } from "../../../wire/messages/messages.js";
@@ -48,6 +48,12 @@ const USAGES: Readonly<Record<string, MethodUsage>> = {
     response: ({ batches = [] }: Init<ExportBatchesResponse>) => ofCopies(batches.flatMap(({ batch }) => batch ?? [])),
     pacesResponse: true,
   },
+  [backupService.ExportMqttRetained.path]: {
+    request: () => READ,
+    response: ({ records, recordCount = 0 }: Init<ExportMqttRetainedResponse>) => ({ records: recordCount, bytes: records?.length ?? 0 }),
+    pacesResponse: true,
+  },
+  [backupService.RestoreMqttRetained.path]: { request: ({ records }: RestoreMqttRetainedRequest) => write({ records: 0, bytes: records.length }) },
   [queueService.Take.path]: { request: () => READ, response: ({ jobs = [] }: Init<TakeResponse>) => ofRecords(jobs) },
 };
 

@@ -74,6 +74,8 @@ export class Coordinators {
       const session = tables.sessions.byClientId.get(clientId);
       return session?.serial !== serial || !session.shares?.has(filter);
     };
+    // The sessions of a restored group may still be on their way.
+    if (tables.restores.state.staged !== undefined) return [];
     // A replaced leader does not know newer sessions.
     if (members.some(hasEnded)) await writer.commit({ kind: "confirm" });
     return members.filter(hasEnded);

@@ -27,7 +27,7 @@ export class Matcher implements FeedReceiver {
     this.#leadership = leadership;
     const { lists, positions } = leadership.tables.backlogs;
     for (const filter of lists.keys()) this.#add(filter);
-    if (lists.size > 0) this.#feed = new MessageFeed(leadership.routing, this, positions);
+    if (lists.size > 0) this.#feed = new MessageFeed(leadership.routing, this, positions, leadership.tables.restores.state.done?.firstOffsets);
   }
 
   /** Waits until the feed has reached a cut. `commit` must then write its step at once, and resolve when it is applied. @throws QuireError */

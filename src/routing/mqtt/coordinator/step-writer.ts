@@ -38,6 +38,7 @@ export class StepWriter {
   #chars = 0;
   #isUrgent = false;
   #isWriting = false;
+  #isSealed = false;
   #lingering: Timer | undefined;
 
   constructor(routing: Routing, log: StepLog) {
@@ -56,7 +57,7 @@ export class StepWriter {
 
   /** `applied` is called after the whole entry of the step, and before the next entry. */
   write(step: Step, applied?: Applied, { mayLinger = false } = {}): void {
-    if (this.#log.signal.aborted) return;
+    if (this.#log.signal.aborted || this.#isSealed) return;
     const json = JSON.stringify(step);
     this.#waiting.push({ json, applied });
     this.#chars += json.length;
@@ -67,6 +68,13 @@ export class StepWriter {
   /** @throws QuireError the reason of the signal; the step may be committed then */
   commit(step: Step): Promise<Refusal | undefined> {
     return abortable(new Promise((resolve) => this.write(step, resolve)), this.#log.signal);
+  }
+
+  /** Like `commit`, and then ends the writer. No step that was decided without this one follows it. */
+  commitLast(step: Step): Promise<Refusal | undefined> {
+    const outcome = this.commit(step);
+    this.#isSealed = true;
+    return outcome.finally(this.#log.failed);
   }
 
   #hurry(): void {

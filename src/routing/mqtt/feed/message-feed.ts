@@ -33,13 +33,16 @@ export class MessageFeed {
   readonly #receiver: FeedReceiver;
   readonly #reading = new Map<ReplicaSetId, AbortController>();
   readonly #waiters = new Map<(error?: QuireError) => void, Cut>();
+  /** The first offsets that do not apply, because a restored position precedes them. */
+  readonly #waived: ReadonlyMap<ReplicaSetId, number>;
   readonly #unwatch: () => void;
   #sources: readonly Source[] = [];
 
   /** Without `positions`, the present sources begin at their ends. Any other source is new, and begins at its first offset. */
-  constructor(routing: Routing, receiver: FeedReceiver, positions?: ReadonlyMap<ReplicaSetId, number>) {
+  constructor(routing: Routing, receiver: FeedReceiver, positions?: ReadonlyMap<ReplicaSetId, number>, waived: Cut = []) {
     this.#routing = routing;
     this.#receiver = receiver;
+    this.#waived = new Map(waived);
     this.positions = new Map(positions ?? routing.mqtt.mappings.sources().map(({ id }) => [id, AT_END]));
     this.#unwatch = routing.view.watch(() => this.#followSources());
     this.#followSources();
@@ -99,7 +102,8 @@ export class MessageFeed {
     signal.throwIfAborted();
     const known = this.positions.get(id) ?? firstOffset;
     // Only the recovery from a lost quorum can leave these offsets beyond the end.
-    const from = known === AT_END ? readableOffset : Math.min(Math.max(known, firstOffset > highWatermark ? 0 : firstOffset), highWatermark);
+    const lowest = firstOffset > highWatermark || this.#waived.get(id) === firstOffset ? 0 : firstOffset;
+    const from = known === AT_END ? readableOffset : Math.min(Math.max(known, lowest), highWatermark);
     dropped.count("retention", Math.max(0, logStartOffset - from), { topic, partition, before: logStartOffset, isUnmatched: true });
     const start = offset(Math.max(from, logStartOffset));
     await this.#advance(id, start);

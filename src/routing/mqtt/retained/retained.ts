@@ -62,6 +62,11 @@ export class Retained implements RetainedMessages {
     return this.#page(source, { filter, before, after, countMax });
   }
 
+  /** Like `list`, for all names of one source. `after` is a name. */
+  pageOfAll(source: Source, after: string, countMax: number): Promise<RetainedPage> {
+    return this.#page(source, { after, countMax });
+  }
+
   /**
    * Lists messages source by source, and within a source by name. A page may be short or empty although more follow.
    *
@@ -108,12 +113,12 @@ export class Retained implements RetainedMessages {
 
   /**
    * Stores restored messages without publishing them, and returns how many it has stored. A name keeps a message that was written after the timestamp of
-   * the restored one. Idempotent.
+   * the restored one, or after `acceptedMs` if that is given. Idempotent.
    *
    * @throws QuireError INVALID_NAME, RECORD_TOO_LARGE, DISK_FULL; CONFLICT if the mappings change meanwhile
    */
-  async put(messages: readonly Omit<StoredMessage, "offset">[]): Promise<number> {
-    const copies = new Map(messages.map((message) => [message.name, this.#copyOf({ ...message, retain: true, offset: -1 })]));
+  async put(messages: readonly Omit<StoredMessage, "offset">[], acceptedMs?: number): Promise<number> {
+    const copies = new Map(messages.map((message) => [message.name, this.#copyOf({ ...message, retain: true, offset: -1 }, acceptedMs)]));
     const homeOf = ({ key }: Copy): Source | undefined => homeOfKey(this.#mappings, key);
     await this.#mappings.catchUp();
     if (![...copies.values()].every(homeOf)) await this.#mappings.prepare();
@@ -168,7 +173,7 @@ export class Retained implements RetainedMessages {
     return filter === undefined ? this.#mappings.sources() : this.#mappings.sourcesOf(filter);
   }
 
-  #copyOf(message: StoredMessage): Copy {
+  #copyOf(message: StoredMessage, acceptedMs = message.timestampMs): Copy {
     const { name, clientId, timestampMs } = message;
     const { mqttBroker, time } = this.#routing;
     const problem = nameProblem(name) ?? sizeProblem(name);
@@ -180,7 +185,7 @@ export class Retained implements RetainedMessages {
         `the message of ${shown(name)} has ${record.length} bytes; the limit is ${limits.largeBatchBytes}: leave it out`,
       );
     }
-    return copyOfMessage(message, record, Math.max(0, Math.min(Math.floor(timestampMs) || 0, time.now().latestMs)));
+    return copyOfMessage(message, record, Math.max(0, Math.min(Math.floor(acceptedMs) || 0, time.now().latestMs)));
   }
 
   /** @param ifDeleted the answer for a partition whose topic was deleted */

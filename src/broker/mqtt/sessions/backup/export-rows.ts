@@ -1,0 +1,77 @@
+import type { Subscription, Track } from "../match-list.js";
+import type { SharedGroup } from "../shared-groups.js";
+import type { StoredSession } from "../stored-session.js";
+import type { Tables } from "../tables.js";
+import { type RowOf, type SavedCut, type SavedRow, savedLimits } from "./saved-rows.js";
+
+const RUNS_PER_ROW = 2_000;
+
+/** Returns the state that would remain if all connections ended, without wills and the outbox. Empty if nothing would remain. */
+export function exportRows(tables: Tables, sources: readonly RowOf<"source">[]): string[] {
+  if (lastingIn(tables) === 0) return [];
+  const pages: string[] = [];
+  let [rows, bytes]: [string[], number] = [[], 0];
+  for (const row of rowsOf(tables, sources)) {
+    if (bytes >= savedLimits.pageBytes) {
+      pages.push(`[${rows.join()}]`);
+      [rows, bytes] = [[], 0];
+    }
+    const json = JSON.stringify(row);
+    rows.push(json);
+    bytes += Buffer.byteLength(json) + 1;
+  }
+  return [...pages, `[${rows.join()}]`];
+}
+
+export function lastingSessionsIn({ sessions }: Tables): number {
+  let count = 0;
+  for (const { expiryMs } of sessions.byClientId.values()) if (expiryMs > 0) count += 1;
+  return count;
+}
+
+/** Returns the number of lasting sessions and shared groups. */
+export const lastingIn = (tables: Tables): number => lastingSessionsIn(tables) + tables.groups.byFilter.size;
+
+function* rowsOf({ sessions, groups, backlogs }: Tables, sources: readonly SavedRow[]): Generator<SavedRow> {
+  yield* sources;
+  for (const session of sessions.byClientId.values()) if (session.expiryMs > 0) yield* sessionRows(session);
+  for (const group of groups.byFilter.values()) yield* groupRows(group);
+  for (const track of backlogs.tracks) yield* runRows(track);
+}
+
+function* sessionRows(session: StoredSession): Generator<SavedRow> {
+  yield ["session", session.clientId, session.serial, session.user, session.expiryMs, session.lost, session.lastFlight];
+  for (const subscription of session.subscriptions) yield ["subscription", subscription.list.filter, subscription.grant, takenBy(subscription)];
+  for (const [filter, { grant }] of session.shares ?? []) yield ["subscription", filter, grant, []];
+  for (const { filter, cut, after } of session.scans?.values() ?? []) yield ["scan", filter, cut, after];
+  for (const { source, offset, serial, grants, isReleased = false, retainedName = "" } of session.flights?.values() ?? [])
+    yield ["flight", source, offset, serial, grants, isReleased, retainedName];
+  for (const packetId of session.received?.keys() ?? []) yield ["received", packetId];
+}
+
+function* groupRows({ filter, members, returned, lost, subscription }: SharedGroup): Generator<SavedRow> {
+  const stored = [...members.values()].filter(({ isStored }) => isStored);
+  if (stored.length === 0) return;
+  for (const { clientId, session, loans } of stored) {
+    yield ["member", filter, clientId, session];
+    for (const { source, offset, isClaimed } of loans.values()) if (isClaimed) yield ["loan", source, offset, true];
+  }
+  const unclaimed = [...members.values()].flatMap(({ loans }) => [...loans.values()].filter(({ isClaimed }) => !isClaimed));
+  for (const { source, offset } of [...unclaimed.sort((a, b) => a.serial - b.serial), ...returned]) yield ["loan", source, offset, false];
+  yield ["group", lost, takenBy(subscription)];
+}
+
+function* runRows({ list, source, offsets }: Track): Generator<SavedRow> {
+  const [first, ends] = offsets.row;
+  const runs: [number, number][] = [];
+  for (let at = 0; at < ends.length; at += 2) {
+    const count = (ends[at] as number) - (ends[at - 2] ?? first);
+    if (runs.push([(ends[at + 1] as number) - count, count]) === RUNS_PER_ROW || at === ends.length - 2) yield ["run", list.filter, source, runs.splice(0)];
+  }
+}
+
+const takenBy = (subscription: Subscription): SavedCut =>
+  subscription.list.tracks.flatMap(({ source, offsets, positions }) => {
+    const ordinal = positions?.get(subscription);
+    return ordinal === undefined ? [] : [[source, offsets.offsetAt(ordinal - 1) + 1] as const];
+  });
