@@ -64,7 +64,7 @@ export const sendAtEveryStep = (options: Omit<EveryStepOptions, "topic">): Promi
     const values = await readValues(client, PARTITIONS);
 
     const mayBeUnanswered = options.action === "kill" && options.victim === "accepting broker";
-    const mayFail = (options.repairAfterMs ?? 0) > 30 * SECOND_MS;
+    const mayFail = options.repairAfterMs === "never" || (options.repairAfterMs ?? 0) > 30 * SECOND_MS;
     if (!mayBeUnanswered) assert.equal(first.length, REQUESTS, "every request is answered");
     if (!mayFail)
       assert.deepEqual(
