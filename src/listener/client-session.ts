@@ -47,6 +47,7 @@ export class ClientSession {
   readonly #cancelled = new LazyAbort();
   readonly #closed = new LazyAbort();
   readonly #listed: ClientConnection | undefined;
+  #deviceId: string | undefined;
   #quota: SessionQuota | undefined;
 
   constructor(guards: ClientGuards, clock: Clock, options: ClientSessionOptions) {
@@ -102,12 +103,23 @@ export class ClientSession {
     return Object.assign(context, authorizer.accessOf(context, method), quota.ofCall(context), { auditChange });
   }
 
+  /** The id with which a device of a fleet has logged in. It may be too long for a quota. */
+  get deviceId(): string | undefined {
+    return this.#deviceId;
+  }
+
+  /** See `CountedConnection`. A device must be able to replace its half-open connection. */
+  get identity(): string | undefined {
+    return this.#deviceId && JSON.stringify([this.login.user, this.#deviceId]);
+  }
+
   whenClosed(closed: () => void): void {
     onAbort(this.closed, closed);
   }
 
   /** See `LoginOwner`. */
   identified(login: Login | undefined, clientId: string): void {
+    if (this.#options.fleet !== undefined && clientId !== "") this.#deviceId = clientId;
     this.#listed?.identify(login && callerOf(login), boundedClientId(clientId));
   }
 

@@ -5,7 +5,7 @@ import { limitFailureLog } from "../tls/failure-log.js";
 import { type CloseReason, ConnectionRefusal } from "./connection-refusal.js";
 import type { ListenerPort, SocketProtocol } from "./listener.js";
 
-export type ReportClose = (host: string, error: unknown) => void;
+export type ReportClose = (host: string, error: unknown, clientId?: string) => void;
 
 /** Returns "a Kafka" or "an AMQP". */
 export const withArticle = (title: string): string => `${/^([aeiou]|MQTT)/i.test(title) ? "an" : "a"} ${title}`;
@@ -18,7 +18,7 @@ export function closeReports(
 ): ReportClose {
   const logClose = limitFailureLog(clock, (fields) => logger.warn(fields, `closed the connection of ${withArticle(title)} client`));
   const logFault = limitFailureLog(clock, (fields) => logger.error(fields, `unexpected failure of ${withArticle(title)} request`));
-  return (host, error) => {
+  return (host, error, clientId) => {
     const broken = error instanceof QuireError ? error.cause : error;
     if (broken instanceof InvariantError) {
       clock.soon(() => {
@@ -30,7 +30,7 @@ export function closeReports(
     metrics.counter("quire_connections_closed_total", { protocol: name, reason }).add();
     protocol.closed?.(reason);
     if (reason === "internal") logFault(host, String(error instanceof Error ? error.stack : error));
-    else if (reason !== "idle" && reason !== "not_ready") logClose(host, (error as Error).message);
+    else if (reason !== "idle" && reason !== "not_ready") logClose(host, (error as Error).message, clientId === undefined ? {} : { clientId });
   };
 }
 

@@ -137,7 +137,7 @@ class PortListener implements SocketListener {
     const connection: ProtocolConnection = this.#protocol.accept({
       socket,
       session,
-      failed: (error) => this.#report(host, error),
+      failed: (error) => this.#report(host, error, session.deviceId),
       ended: () => this.#forget(connection, connectionClosed),
     });
     this.#sessions.set(connection, session);

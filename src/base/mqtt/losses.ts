@@ -36,7 +36,10 @@ interface Explanation {
 const FIND = "Find the clients with `quire mqtt clients --sort lost`";
 
 const EXPLANATIONS: Readonly<Record<string, Explanation>> = {
-  retention: { cause: "their records were removed before the delivery", remedy: `${FIND}, and delete unused sessions or keep the records longer` },
+  retention: {
+    cause: "retention or compaction removed their records before the delivery",
+    remedy: `${FIND}, and delete unused sessions or keep the records longer`,
+  },
   backlog_limit: { cause: "the backlogs of a coordinator reached their limit", remedy: `${FIND}, and delete unused sessions` },
   slow_subscriber: { cause: "subscribers read too slowly", remedy: `${FIND} or in the logs; use lasting sessions with QoS 1, or raise \`mqtt.queuedMax\`` },
   session_expired: { cause: "sessions expired with a backlog", remedy: "If these clients return, raise their session expiry and `mqtt.sessionExpiryMsMax`" },

@@ -15,6 +15,7 @@ export const certsInitCommand = command({
       next: [
         "Keep ca.key secret, and off the machines of the brokers: with it, anybody can act as any broker or user.",
         `Next, for each broker: ${certsCommand("issue --broker 1 --host broker-1.example", { folder })}`,
+        `If the authority is for a fleet instead, for each device: ${certsCommand("issue --device NAME", { folder })}`,
       ],
     });
   },

@@ -1,11 +1,11 @@
 /** The commands that show and change the mappings of MQTT names. */
 import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../base/mqtt/mapping.js";
 import { printable } from "../../base/text/fit-text.js";
-import type { ChangedMqttMappings, MqttAdmin, MqttMappings } from "../../client/index.js";
+import type { ChangedMqttMappings, MqttAdmin, MqttMappings, Quire } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { type ConnectionArgs, connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
-import { print, printJson, table } from "../output/print.js";
+import { print, printJson, printMessage, table } from "../output/print.js";
 
 const common = { ...jsonOption, ...connectionOptions };
 const filter = { type: "string", demandOption: true, describe: "MQTT topic filter, with + and # as wildcards" } as const;
@@ -13,6 +13,8 @@ const filter = { type: "string", demandOption: true, describe: "MQTT topic filte
 const MOVED = `The affected names have moved.
 Earlier records stay where they are, so subscribers may get them after newer ones.
 Services that write to these names must use the new topic within ${mappingLimits.overlapMs / 60_000} minutes.`;
+
+const COMPACTED = "The topic is compacted: a subscriber that is away for longer than its --compaction-lag gets only the last message of each name.";
 
 const mappingsTable = ({ mappings, defaultPartitions }: MqttMappings): string =>
   table(
@@ -23,8 +25,8 @@ const mappingsTable = ({ mappings, defaultPartitions }: MqttMappings): string =>
     ],
   );
 
-async function change(args: ConnectionArgs & { readonly json: boolean }, run: (mqtt: MqttAdmin) => Promise<ChangedMqttMappings>): Promise<void> {
-  const { before, after } = await withQuire(args, async (quire) => ({ before: await quire.mqtt().mappings(), after: await run(quire.mqtt()) }));
+async function change(args: ConnectionArgs & { readonly json: boolean }, run: (mqtt: MqttAdmin, quire: Quire) => Promise<ChangedMqttMappings>): Promise<void> {
+  const { before, after } = await withQuire(args, async (quire) => ({ before: await quire.mqtt().mappings(), after: await run(quire.mqtt(), quire) }));
   if (args.json) return printJson(after);
   print(`${mappingsTable(after)}\n\n${after.version === before.version ? "Nothing has changed." : MOVED}`);
   if (after.isMovingRetained) print("Retained messages are still moving. Do not delete their former topic yet.");
@@ -60,7 +62,17 @@ export const mqttMapCommand = command({
     ["$0 mqtt map 'sensors/#' sensors", "each record has the name as its key"],
     ["$0 mqtt map '+/+/alarm' alarms --position 1", "wins over all other mappings"],
   ],
-  run: ({ filter, topic, position, partitions, ...args }) => change(args, (mqtt) => mqtt.map(filter, topic, { position, partitions })),
+  run: ({ filter, topic, position, partitions, ...args }) =>
+    change(args, async (mqtt, quire) => {
+      const changed = await mqtt.map(filter, topic, { position, partitions });
+      // The caller may lack the permission to describe the topic.
+      const description = await quire
+        .topic(topic)
+        .describe()
+        .catch(() => undefined);
+      if (description?.settings.cleanup?.startsWith("compact")) printMessage(COMPACTED);
+      return changed;
+    }),
 });
 
 export const mqttUnmapCommand = command({

@@ -53,7 +53,7 @@ export class Quotas {
 
   /** Counts the connection of a call. @throws QuireError THROTTLED if the client has too many other connections */
   connect(meter: Meter, connection: CountedConnection, throttled: Waiter["throttled"]): void {
-    const excess = this.#connections.excess(meter, connection.address);
+    const excess = this.#connections.excess(meter, connection);
     if (excess !== undefined) {
       throttled(throttleOf(excess));
       throw this.#reports.refused(excess, "this connection would be one more; close another connection, or share one client");

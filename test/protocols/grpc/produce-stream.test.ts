@@ -274,7 +274,8 @@ test("an invalid batch does not end its run", async (context) => {
 
 test("the refusal of an invalid batch names no leader of a topic that the caller may not see", async (context) => {
   const permissions: Permissions = {
-    rules: [], ruleLists: [],
+    rules: [],
+    ruleLists: [],
     allows: () => false,
     refusal: () => new QuireError("PERMISSION_DENIED", "no rule allows this"),
     watch: () => () => {},

@@ -67,3 +67,11 @@ test("the waiting messages of a replaced connection are freed, and never follow 
     await device.publish("frail/state", "new");
     assert.deepEqual(await mqtt.payloads(watcher), ["new"]);
   }));
+
+test("a quota of one connection lets a device replace its half-open connection", () =>
+  MqttScenario.run(async (mqtt) => {
+    await mqtt.client.quire.security.setQuota({ clientId: "device", connections: 1 });
+    const former = await mqtt.raw(1, { clientId: "device" });
+    await mqtt.raw(1, { clientId: "device" });
+    assert.equal(await former.ended(), 0x8e);
+  }));
