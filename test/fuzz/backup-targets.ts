@@ -14,7 +14,10 @@ export const backupTargets: readonly Target[] = [
   {
     name: "a page of saved MQTT sessions",
     valid: () => [Buffer.from(JSON.stringify(SAVED_ROWS))],
-    parse: (bytes) => checkPage(bytes.toString(), () => true),
+    parse: (bytes) => {
+      checkPage(bytes.toString(), () => true);
+      return bytes;
+    },
     refusals: ["INVALID_FIELD"],
   },
 ];

@@ -14,7 +14,7 @@ const MOVED = `The affected names have moved.
 Earlier records stay where they are, so subscribers may get them after newer ones.
 Services that write to these names must use the new topic within ${mappingLimits.overlapMs / 60_000} minutes.`;
 
-const COMPACTED = "The topic is compacted: a subscriber that is away for longer than its --compaction-lag gets only the last message of each name.";
+const COMPACTED = "The topic is compacted: a subscriber that is away for longer than its compaction lag gets only the last message of each name.";
 
 const mappingsTable = ({ mappings, defaultPartitions }: MqttMappings): string =>
   table(

@@ -75,3 +75,22 @@ test("a quota of one connection lets a device replace its half-open connection",
     await mqtt.raw(1, { clientId: "device" });
     assert.equal(await former.ended(), 0x8e);
   }));
+
+test("a late copy from a cut-off broker does not replace the client's newer retained message", () =>
+  MqttScenario.run(async (mqtt) => {
+    const { scenario } = mqtt;
+    const [leader, cutOff, third] = await mapFrail(mqtt);
+    const [watcher, former] = [await mqtt.raw(leader), await mqtt.raw(cutOff, { clientId: "device" })];
+    await watcher.subscribe("frail/state");
+    await former.publish("frail/state", "first", { retain: true });
+    scenario.network.faults.isolate(`b${cutOff}`, [`b${leader}`, `b${third}`]);
+    former.send(publishPacket("frail/state", "old", { qos: 1, messageId: 9, retain: true }));
+    await scenario.sleep(3_000);
+    const device = await mqtt.raw(third, { clientId: "device" });
+    await device.publish("frail/state", "new", { retain: true });
+    await scenario.sleep(1_000);
+    scenario.network.faults.heal();
+    await scenario.sleep(8_000);
+    await device.subscribe("frail/state");
+    assert.deepEqual([await mqtt.payloads(watcher), await mqtt.payloads(device)], [["first", "new", "old"], ["new"]]);
+  }));

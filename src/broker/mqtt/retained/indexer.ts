@@ -7,7 +7,7 @@ import { MqttHeader, messageOfRecord } from "../../../base/mqtt/message-record.j
 import { BodyFormat, type Frame, hasPlainBody, isCompressed } from "../../../base/records/frame.js";
 import type { Cursor } from "../../read/cursor.js";
 import { earliestOffset, readableOffset } from "../../readable-range.js";
-import { type Copy, copyOfMessage } from "./retained-entry.js";
+import { type Copy, copyOfMessage, messageOfValue } from "./retained-entry.js";
 import { retainedLimits } from "./retained-limits.js";
 import type { RetainedStore } from "./retained-store.js";
 
@@ -26,6 +26,10 @@ interface Found {
 }
 
 const RETAIN = Buffer.from(MqttHeader.retain);
+/** A client needs at least this long to give up on its broker. */
+const LATE_MS = 1_000;
+/** Timestamps that are closer together say nothing about the order of two messages. */
+const CLOCK_ERROR_MS = 500;
 
 /** Follows the readable records of a partition, and copies the retained messages among them to the store. */
 export class Indexer {
@@ -118,13 +122,35 @@ export class Indexer {
     return { body, ends: [] };
   }
 
+  /**
+   * Returns the last copy of each name. A broker that was cut off can store a message after its client has moved on and published a newer one. The newer one
+   * then stays, although it is earlier in the log.
+   */
+  async #newestOf(found: readonly Found[]): Promise<Copy[]> {
+    const newest = new Map<string, Found>();
+    for (const each of found) {
+      const { message, copy } = each;
+      const isLate = message.clientId !== "" && copy.acceptedMs - message.timestampMs > LATE_MS;
+      const present = isLate ? (newest.get(copy.key)?.message ?? (await this.#storedSince(copy.key, message.timestampMs))) : undefined;
+      if (present?.clientId !== message.clientId || present.timestampMs - message.timestampMs < CLOCK_ERROR_MS) newest.set(copy.key, each);
+    }
+    return Array.from(newest.values(), ({ copy }) => copy);
+  }
+
+  async #storedSince(key: string, timeMs: number): Promise<StoredMessage | undefined> {
+    const store = this.#store;
+    const row = store.state.table.get(key);
+    const [copy] = row === undefined || row.acceptedMs <= timeMs ? [] : await store.read([row]);
+    return copy?.value.length ? messageOfValue(store.local.records, copy.value, copy.offset) : undefined;
+  }
+
   async #save(found: readonly Found[], indexedTo: number): Promise<void> {
     const store = this.#store;
     const { admits, catchUp } = this.#options;
     const admitted = (): Found[] => found.filter(({ message }) => admits(message));
     let kept = admitted();
     if (kept.length < found.length) kept = await catchUp().then(admitted);
-    const newest = [...new Map(kept.map(({ copy }) => [copy.key, copy])).values()];
+    const newest = await this.#newestOf(kept);
     const proposedTo = this.#proposedTo;
     this.#proposedTo = Math.max(proposedTo, indexedTo);
     const isNew = ({ key, offset }: Copy): boolean => offset >= proposedTo || (store.state.table.get(key)?.offset ?? -1) < offset;
