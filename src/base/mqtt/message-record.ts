@@ -48,10 +48,13 @@ const AMQP_PROPERTIES: ReadonlyMap<string, string> = new Map([
 const header = (key: string, text: string): Header => ({ key, value: Buffer.from(text) });
 const QOS_HEADERS = [header(MqttHeader.qos, "0"), header(MqttHeader.qos, "1"), header(MqttHeader.qos, "2")] as const;
 const RETAIN_HEADER = header(MqttHeader.retain, "true");
+/** The messages of one client arrive in runs. */
+let latest = { clientId: "", header: header(MqttHeader.clientId, "") };
 
 /** The record shares the payload's memory. */
 export function recordOfMessage({ name, payload, qos, retain, properties }: Message, clientId: string, timestampMs: number): MessageRecord {
-  const headers = [QOS_HEADERS[qos], header(MqttHeader.clientId, clientId)];
+  if (latest.clientId !== clientId) latest = { clientId, header: header(MqttHeader.clientId, clientId) };
+  const headers = [QOS_HEADERS[qos], latest.header];
   if (retain) headers.push(RETAIN_HEADER);
   if (properties !== NO_PROPERTIES) addProperties(headers, properties);
   return { key: Buffer.from(name), value: payload, headers, timestampMs };

@@ -56,11 +56,20 @@ export class Publisher implements LaneWriter {
   }
 
   publish(message: Message, givenId: number, done: Publish["done"]): void {
-    const { host, clientId } = this.#session;
+    const { host, clientId, call, access } = this.#session;
     const record = recordOfMessage(message, clientId, host.routing.time.now().latestMs);
     const [bytes, packetId] = [bytesOfRecord(record), message.qos === 2 ? givenId : 0];
     this.#count(bytes + MESSAGE_BYTES);
-    this.#waiting.push({ record, bytes, writer: this, message, packetId, done, isChecked: false, refusal: nameRefusal(message.name) });
+    this.#waiting.push({
+      record,
+      bytes,
+      writer: this,
+      message,
+      packetId,
+      done,
+      isChecked: !call.isLimited() && access.mayPublish(message.name),
+      refusal: nameRefusal(message.name),
+    });
     this.#run();
   }
 
