@@ -91,7 +91,6 @@ function runSteps(write: Write, from: number): Promise<unknown> | undefined {
 }
 
 function awaitQuota({ call, records }: Write): Promise<void> | undefined {
-  if (!call.isLimited()) return undefined;
   return call.turn({ requestsPerSecond: 1, recordsInPerSecond: records.length, bytesInPerSecond: bytesOfRecords(records) });
 }
 
