@@ -181,6 +181,6 @@ test("grpcurl can call every service", { skip: lacks("grpcurl") && lacks("go") }
   }
   const isCalled = (service: string): boolean => [...commands, ...others].some((call) => call.includes(`${service}/`));
   const services = outputs[0]?.trim().split("\n") ?? [];
-  assert.deepEqual([services.length, services.filter((service) => !isCalled(service))], [15, []]);
+  assert.deepEqual([services.length, services.filter((service) => !isCalled(service))], [16, []]);
   assert.equal(JSON.parse(outputs[commands.length - 1] ?? "").batches[0].recordCount, 1);
 });

@@ -11,10 +11,10 @@ import grpc
 from google.protobuf import json_format, message_factory
 from google.rpc import error_details_pb2
 from grpc_status import rpc_status
-from quire.v1 import admin_pb2, amqp_pb2, backup_pb2, cluster_pb2, connection_pb2, copy_pb2, fetch_pb2, group_pb2, operations_pb2, produce_pb2, queue_pb2, security_pb2, statistics_pb2, transaction_pb2
+from quire.v1 import admin_pb2, amqp_pb2, backup_pb2, cluster_pb2, connection_pb2, copy_pb2, fetch_pb2, group_pb2, mqtt_pb2, operations_pb2, produce_pb2, queue_pb2, security_pb2, statistics_pb2, transaction_pb2
 
 given = json.loads(pathlib.Path(sys.argv[1]).read_text())
-MODULES = [admin_pb2, amqp_pb2, backup_pb2, cluster_pb2, connection_pb2, copy_pb2, fetch_pb2, group_pb2, operations_pb2, produce_pb2, queue_pb2, security_pb2, statistics_pb2, transaction_pb2]
+MODULES = [admin_pb2, amqp_pb2, backup_pb2, cluster_pb2, connection_pb2, copy_pb2, fetch_pb2, group_pb2, mqtt_pb2, operations_pb2, produce_pb2, queue_pb2, security_pb2, statistics_pb2, transaction_pb2]
 METHODS = {f"{service.name}.{method.name}": method for module in MODULES for service in module.DESCRIPTOR.services_by_name.values() for method in service.methods}
 
 

@@ -34,7 +34,9 @@ describe("while a handler blocks the event loop", { concurrency: true, timeout: 
   test("a worker keeps its job for several leases", async () => {
     const { topic, queue } = await createJobs(quire, "blocking");
     await topic.send(0);
-    await using _worker = await topic.work(GROUP, blockTogether, { leaseMs: LIMIT_MS });
+    await using worker = await topic.work(GROUP, blockTogether, { leaseMs: LIMIT_MS });
+    // A request that is in flight during the block would miss its deadline.
+    await until("the verdict", () => Object.values(worker.results).some((count) => count > 0));
     const { totals } = await untilQueue(queue, ({ totals }) => totals.done === 1);
     assert.deepEqual([totals.lostLeases, totals.lateResults], [0, 0]);
   });
