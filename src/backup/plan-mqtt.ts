@@ -31,7 +31,7 @@ export interface MqttPlan {
 export const hasMqtt = ({ topics }: MqttBackup, targets: readonly MqttTarget[]): boolean =>
   targets.some(({ source }) => topics.some(({ topicId }) => topicId === source.topicId));
 
-/** Identifies the restore at the coordinators. It includes the ids of the new topics, so a restore begins anew after their deletion. */
+/** Identifies the restore at the coordinators. It includes the ids of the new topics, so a restore starts over after their deletion. */
 export async function sessionOrigin(quire: Quire, topics: readonly MqttTarget[]): Promise<string> {
   const ids = new Map((await (await quire.backupCalls()).topics()).map(({ name, topicId }) => [name, topicId]));
   return sha256(Buffer.from(topics.map(({ name, origin }) => `${origin} ${ids.get(name)}`).join()));
