@@ -1,7 +1,16 @@
 /** Errors that several parts of a broker throw, with the same message and details everywhere. */
 
 import { QuireError } from "./errors.js";
-import { FILTERS_LEVEL, LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, QUEUES_LEVEL, RELAY_LEVEL, SECURITY_LEVEL, TRANSACTIONS_LEVEL } from "./feature-level.js";
+import {
+  FILTERS_LEVEL,
+  JOB_FEATURES_LEVEL,
+  LARGE_RECORDS_LEVEL,
+  OPERATIONS_LEVEL,
+  QUEUES_LEVEL,
+  RELAY_LEVEL,
+  SECURITY_LEVEL,
+  TRANSACTIONS_LEVEL,
+} from "./feature-level.js";
 import type { NodeId, Term } from "./ids.js";
 
 export const topicNotFound = (topic: string): QuireError =>
@@ -58,6 +67,14 @@ export const queuesNotEnabled = (featureLevel: number): QuireError =>
     "FEATURE_LEVEL_UNSUPPORTED",
     `queue groups, schedules and the options of jobs need feature level ${QUEUES_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: QUEUES_LEVEL } },
+  );
+
+/** @param what the subject of the message, in the plural */
+export const jobFeaturesNotEnabled = (featureLevel: number, what = "flows, unique and replacing jobs, and the retries of a single job"): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `${what} need feature level ${JOB_FEATURES_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: JOB_FEATURES_LEVEL } },
   );
 
 export const transactionsNotEnabled = (featureLevel: number): QuireError =>

@@ -3,6 +3,11 @@
 import { QuireError } from "../errors.js";
 import { limits, queueLimits } from "../limits.js";
 import { shown } from "../shown.js";
+import { checkFlowLink, type FlowLink, flowLinkBytes } from "./flow-link.js";
+import { QUEUE_NUMBERS } from "./queue-settings.js";
+
+/** The numbers of `JobIdMode` in the protocol. */
+export const IdMode = { window: 0, unique: 1, replace: 2 } as const;
 
 /** 0 and the empty text mean that an option is not set. */
 export interface JobOptions {
@@ -16,7 +21,23 @@ export interface JobOptions {
   readonly tenant: string;
   /** Counts from the time at which the job is accepted or due, and may be 0. From feature level 9 on. */
   readonly ttlMs?: number;
+  /** A value of `IdMode`. This option and the following ones need `JOB_FEATURES_LEVEL`. */
+  readonly idMode?: number;
+  readonly failuresMax?: number;
+  readonly retryDelayMsMin?: number;
+  readonly retryDelayMsMax?: number;
+  readonly flow?: FlowLink | null;
 }
+
+/** Whether the options need `JOB_FEATURES_LEVEL`. */
+export const hasJobFeatures = ({ idMode, failuresMax, retryDelayMsMin, retryDelayMsMax, flow }: JobOptions): boolean =>
+  Boolean(idMode || failuresMax || retryDelayMsMin || retryDelayMsMax || flow);
+
+const FEATURE_NUMBERS_BYTES = 24;
+
+/** Returns an upper bound for the size of the options that need `JOB_FEATURES_LEVEL`. */
+export const jobFeaturesBytes = (options: JobOptions): number =>
+  hasJobFeatures(options) ? FEATURE_NUMBERS_BYTES + (options.flow == null ? 0 : flowLinkBytes(options.flow)) : 0;
 
 export const NO_JOB_OPTIONS: JobOptions = { priority: 0, delayMs: 0, deliverAtMs: 0, expiresAtMs: 0, jobId: "", deduplicateMs: 0, tenant: "" };
 
@@ -36,7 +57,7 @@ export interface Duplicate {
 }
 
 /** The names of the options in error messages, which differ between the client and the protocol. */
-export type JobOptionNames = Readonly<Record<Exclude<keyof JobOptions, "ttlMs">, string>>;
+export type JobOptionNames = Readonly<Record<Exclude<keyof JobOptions, "ttlMs" | "flow">, string>>;
 
 export const PROTOCOL_NAMES: JobOptionNames = {
   priority: "priority",
@@ -46,6 +67,10 @@ export const PROTOCOL_NAMES: JobOptionNames = {
   jobId: "job_id",
   deduplicateMs: "deduplicate_ms",
   tenant: "tenant",
+  idMode: "id_mode",
+  failuresMax: "failures_max",
+  retryDelayMsMin: "retry_delay_ms_min",
+  retryDelayMsMax: "retry_delay_ms_max",
 };
 
 /** @throws QuireError INVALID_FIELD */
@@ -62,6 +87,20 @@ export function checkJobOptions(options: JobOptions, nowMs: number, names: JobOp
   if (delayMs > 0 && deliverAtMs > 0) refuse(names.delayMs, `and ${names.deliverAtMs} are both set; set one of them`);
   if (deliverAtMs > nowMs + queueLimits.delayMs) refuse(names.deliverAtMs, `is ${new Date(deliverAtMs).toISOString()}; it must be at most 366 days from now`);
   if (deduplicateMs > 0 && jobId === "") refuse(names.deduplicateMs, `is set without ${names.jobId}; set both`);
+  if (hasJobFeatures(options)) checkFeatures(options, names);
+}
+
+function checkFeatures(options: JobOptions, names: JobOptionNames): void {
+  const { jobId, deduplicateMs, idMode = 0, retryDelayMsMin = 0, retryDelayMsMax = 0, flow } = options;
+  checkRange(names.idMode, idMode, IdMode.replace);
+  for (const name of ["failuresMax", "retryDelayMsMin", "retryDelayMsMax"] as const) checkRange(names[name], options[name] ?? 0, QUEUE_NUMBERS[name].max);
+  if (idMode !== IdMode.window && jobId === "") refuse(names.idMode, `is set without ${names.jobId}; set both`);
+  if (idMode !== IdMode.window && deduplicateMs > 0) refuse(names.deduplicateMs, `and ${names.idMode} are both set; set one of them`);
+  if (retryDelayMsMax > 0 && retryDelayMsMin > retryDelayMsMax)
+    refuse(names.retryDelayMsMin, `is ${retryDelayMsMin}; it must not exceed the longest delay, ${retryDelayMsMax}`);
+  if (flow == null) return;
+  if (idMode === IdMode.replace) refuse(names.idMode, "would let a job of a flow replace another job; cancel that job instead");
+  checkFlowLink(flow);
 }
 
 function checkRange(name: string, value: unknown, max: number): void {

@@ -6,8 +6,11 @@
  */
 
 import { QuireError } from "../../base/errors.js";
+import type { FlowLink } from "../../base/queues/flow-link.js";
+import { IdMode } from "../../base/queues/job-options.js";
 import { ByteReader, ByteWriter } from "./bytes.js";
 import { corruptEntry } from "./corrupt-entry.js";
+import { readLink, writeLink } from "./flow-link-bytes.js";
 
 /** 0 and the empty text mean that a field is not set. */
 export interface IndexedJob {
@@ -24,6 +27,11 @@ export interface IndexedJob {
   readonly uniqueUntilMs: number;
   /** Whether queue groups skip the record, because an earlier one has its job id. */
   readonly isDuplicate: boolean;
+  /** A value of `IdMode`. This field and the following ones exist from feature level 9 on. */
+  readonly idMode?: number | undefined;
+  /** 0 stands for the setting of the group. */
+  readonly retries?: { readonly failuresMax: number; readonly retryDelayMsMin: number; readonly retryDelayMsMax: number } | undefined;
+  readonly flow?: FlowLink | undefined;
 }
 
 /** One of the times at which a schedule appends a record. */
@@ -41,7 +49,7 @@ export interface JobIndex {
 
 const VERSION = 1;
 const PRIORITY = 15;
-const Flag = { due: 16, key: 32, jobId: 64, expires: 128, tenant: 256, duplicate: 512 } as const;
+const Flag = { due: 16, key: 32, jobId: 64, expires: 128, tenant: 256, duplicate: 512, unique: 1_024, replace: 2_048, retries: 4_096, flow: 8_192 } as const;
 
 export function encodeJobIndex({ occurrence, jobs }: JobIndex): Buffer {
   const writer = new ByteWriter();
@@ -52,18 +60,29 @@ export function encodeJobIndex({ occurrence, jobs }: JobIndex): Buffer {
   return writer.written;
 }
 
-function writeJob(writer: ByteWriter, { position, priority, dueMs, expiresMs, key, tenant, jobId, uniqueUntilMs, isDuplicate }: IndexedJob): void {
+function writeJob(writer: ByteWriter, job: IndexedJob): void {
+  const { position, priority, dueMs, expiresMs, key, tenant, jobId, uniqueUntilMs, isDuplicate } = job;
   const times = (dueMs === 0 ? 0 : Flag.due) | (expiresMs === 0 ? 0 : Flag.expires);
   const names = (key === 0 ? 0 : Flag.key) | (tenant === 0 ? 0 : Flag.tenant) | (jobId === "" ? 0 : Flag.jobId);
   writer.number(position);
-  writer.number(priority | times | names | (isDuplicate ? Flag.duplicate : 0));
+  writer.number(priority | times | names | (isDuplicate ? Flag.duplicate : 0) | featureFlags(job));
   if (dueMs !== 0) writer.number(dueMs);
   if (expiresMs !== 0) writer.number(expiresMs);
   if (key !== 0) writer.hash(key);
   if (tenant !== 0) writer.hash(tenant);
-  if (jobId === "") return;
-  writer.text(jobId);
-  writer.number(uniqueUntilMs);
+  if (jobId !== "") {
+    writer.text(jobId);
+    writer.number(uniqueUntilMs);
+  }
+  writeFeatures(writer, job);
+}
+
+const featureFlags = ({ idMode, retries, flow }: IndexedJob): number =>
+  (idMode === IdMode.unique ? Flag.unique : 0) | (idMode === IdMode.replace ? Flag.replace : 0) | (retries ? Flag.retries : 0) | (flow ? Flag.flow : 0);
+
+function writeFeatures(writer: ByteWriter, { retries, flow }: IndexedJob): void {
+  if (retries !== undefined) for (const value of [retries.failuresMax, retries.retryDelayMsMin, retries.retryDelayMsMax]) writer.number(value);
+  if (flow !== undefined) writeLink(writer, flow);
 }
 
 /** @throws QuireError UNSUPPORTED for the index of a newer release; LOG_CORRUPT */
@@ -84,7 +103,7 @@ export function decodeJobIndex(bytes: Buffer): JobIndex {
 function readJob(reader: ByteReader): IndexedJob {
   const position = reader.number();
   const flags = reader.number();
-  return {
+  const job: { -readonly [Name in keyof IndexedJob]: IndexedJob[Name] } = {
     position,
     priority: flags & PRIORITY,
     dueMs: flags & Flag.due ? reader.number() : 0,
@@ -95,6 +114,10 @@ function readJob(reader: ByteReader): IndexedJob {
     uniqueUntilMs: flags & Flag.jobId ? reader.number() : 0,
     isDuplicate: (flags & Flag.duplicate) !== 0,
   };
+  if (flags & (Flag.unique | Flag.replace)) job.idMode = flags & Flag.unique ? IdMode.unique : IdMode.replace;
+  if (flags & Flag.retries) job.retries = { failuresMax: reader.number(), retryDelayMsMin: reader.number(), retryDelayMsMax: reader.number() };
+  if (flags & Flag.flow) job.flow = readLink(reader);
+  return job;
 }
 
 /** @throws QuireError UNSUPPORTED */

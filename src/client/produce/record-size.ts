@@ -1,5 +1,5 @@
 /** Computes the size of a record before it is encoded. */
-import type { JobOptions } from "../../base/queues/job-options.js";
+import { type JobOptions, jobFeaturesBytes } from "../../base/queues/job-options.js";
 import type { OutgoingRecord } from "./outgoing-batch.js";
 
 /** An upper bound for the encoded size in bytes of a record without its key, value and headers. */
@@ -8,7 +8,7 @@ const HEADER_ENVELOPE_BYTES = 16;
 const JOB_ENVELOPE_BYTES = 56;
 
 /** Returns an upper bound for the size of the options of a job, which travel beside the records. */
-export const jobSize = ({ jobId, tenant }: JobOptions): number => JOB_ENVELOPE_BYTES + 3 * (jobId.length + tenant.length);
+export const jobSize = (job: JobOptions): number => JOB_ENVELOPE_BYTES + 3 * (job.jobId.length + job.tenant.length) + jobFeaturesBytes(job);
 
 const lengthAtMost = (content: Uint8Array | string): number => (typeof content === "string" ? content.length * 3 : content.length);
 const lengthOf = (content: Uint8Array | string): number => (typeof content === "string" ? Buffer.byteLength(content) : content.length);

@@ -1,6 +1,8 @@
 import { QuireError } from "../../base/errors.js";
-import { checkJobOptions, type JobOptionNames, type JobOptions } from "../../base/queues/job-options.js";
+import { checkJobOptions, IdMode, type JobOptionNames, type JobOptions } from "../../base/queues/job-options.js";
+import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
 import { shown } from "../../base/shown.js";
+import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 
 /** How queue groups deliver a record. Readers and consumer groups ignore these options, and get every record in its place in the log. */
 export interface SendJobOptions {
@@ -21,9 +23,29 @@ export interface SendJobOptions {
   readonly deduplicateMs?: number | undefined;
   /** Whose job this is, in at most 128 bytes. A tenant with many waiting jobs does not hold up the others. Default: each key is a tenant. */
   readonly tenant?: string | undefined;
+  /** Whether the job is skipped while another one with its `jobId` is unfinished, instead of for `deduplicateMs`. */
+  readonly unique?: boolean | undefined;
+  /** Whether the job replaces a waiting one with its `jobId`. */
+  readonly replace?: boolean | undefined;
+  /** Of several jobs with one `jobId`, only the last one runs, after this quiet time. The same as `replace` with `delayMs`. */
+  readonly debounceMs?: number | undefined;
+  /** Replaces the `retries` of the queue groups for this job. */
+  readonly retries?: { readonly attempts?: number; readonly delayMsMin?: number; readonly delayMsMax?: number } | undefined;
 }
 
-export const JOB_NAMES = ["priority", "delayMs", "deliverAt", "expiresAt", "jobId", "deduplicateMs", "tenant"] as const;
+export const JOB_NAMES = [
+  "priority",
+  "delayMs",
+  "deliverAt",
+  "expiresAt",
+  "jobId",
+  "deduplicateMs",
+  "tenant",
+  "unique",
+  "replace",
+  "debounceMs",
+  "retries",
+] as const;
 
 const NAMES: JobOptionNames = {
   priority: "priority",
@@ -33,12 +55,30 @@ const NAMES: JobOptionNames = {
   jobId: "jobId",
   deduplicateMs: "deduplicateMs",
   tenant: "tenant",
+  idMode: "unique",
+  failuresMax: "retries.attempts",
+  retryDelayMsMin: "retries.delayMsMin",
+  retryDelayMsMax: "retries.delayMsMax",
 };
+const REPLACE_NAMES: JobOptionNames = { ...NAMES, idMode: "replace" };
+const DEBOUNCE_NAMES: JobOptionNames = { ...NAMES, idMode: "debounceMs", delayMs: "debounceMs" };
+const RETRIES = { attempts: "failuresMax", delayMsMin: "retryDelayMsMin", delayMsMax: "retryDelayMsMax" } as const;
 
 /** Returns undefined if no option is set. @throws QuireError INVALID_FIELD @internal */
 export function jobOptionsOf(given: SendJobOptions, nowMs: number): JobOptions | undefined {
-  const { priority = 0, delayMs = 0, deliverAt, expiresAt, jobId = "", deduplicateMs = 0, tenant = "" } = given;
-  if (priority === 0 && delayMs === 0 && deliverAt === undefined && expiresAt === undefined && jobId === "" && deduplicateMs === 0 && tenant === "")
+  const { unique, replace, debounceMs, retries } = given;
+  const hasFeatures = (unique ?? replace ?? debounceMs ?? retries) !== undefined;
+  const { priority = 0, delayMs = debounceMs ?? 0, deliverAt, expiresAt, jobId = "", deduplicateMs = 0, tenant = "" } = given;
+  if (
+    !hasFeatures &&
+    priority === 0 &&
+    delayMs === 0 &&
+    deliverAt === undefined &&
+    expiresAt === undefined &&
+    jobId === "" &&
+    deduplicateMs === 0 &&
+    tenant === ""
+  )
     return undefined;
   const options = {
     priority,
@@ -50,8 +90,26 @@ export function jobOptionsOf(given: SendJobOptions, nowMs: number): JobOptions |
     deduplicateMs,
     tenant,
   };
-  checkJobOptions(options, nowMs, NAMES);
+  if (hasFeatures) Object.assign(options, idModeOf(given), retriesOf(given));
+  checkJobOptions(options, nowMs, debounceMs !== undefined ? DEBOUNCE_NAMES : replace === true ? REPLACE_NAMES : NAMES);
   return options;
+}
+
+function idModeOf({ unique = false, debounceMs, replace = debounceMs !== undefined, delayMs }: SendJobOptions): Partial<JobOptions> {
+  if (typeof unique !== "boolean") refuse("unique", `unique is ${shown(unique)}; use true or false`);
+  if (typeof replace !== "boolean") refuse("replace", `replace is ${shown(replace)}; use true or false`);
+  if (debounceMs !== undefined && (delayMs !== undefined || !replace)) refuse("debounceMs", "debounceMs sets replace and delayMs; leave these out");
+  if (unique && replace) refuse("unique", "unique keeps the first job, and replace or debounceMs the last one; set one of them");
+  return unique || replace ? { idMode: unique ? IdMode.unique : IdMode.replace } : {};
+}
+
+function retriesOf({ retries = {} }: SendJobOptions): Partial<JobOptions> {
+  checkNames("retries", retries, Object.keys(RETRIES));
+  const entries = Object.entries(RETRIES).flatMap(([name, option]) => {
+    const value = retries[name as keyof typeof RETRIES];
+    return value === undefined ? [] : [[option, checkNumber(NAMES[option], value, QUEUE_NUMBERS[option])]];
+  });
+  return Object.fromEntries(entries);
 }
 
 function timeOf(field: string, date: Date | undefined): number {

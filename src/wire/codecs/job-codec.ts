@@ -4,6 +4,7 @@ import type { Init } from "../messages/messages.js";
 import type { ProtoReader } from "../protobuf/proto-reader.js";
 import type { Sink } from "../protobuf/proto-writer.js";
 import { bytesField, fixed32Field, varintField } from "../protobuf/tags.js";
+import { readFlowLink, writeFlowLink } from "./flow-link-codec.js";
 
 const Job = { position: varintField(1), keyHash: fixed32Field(2), options: bytesField(3) } as const;
 const Options = {
@@ -15,6 +16,11 @@ const Options = {
   deduplicateMs: varintField(6),
   tenant: bytesField(7),
   ttlMs: varintField(8),
+  idMode: varintField(9),
+  failuresMax: varintField(10),
+  retryDelayMsMin: varintField(11),
+  retryDelayMsMax: varintField(12),
+  flow: bytesField(13),
 } as const;
 const DuplicateField = { position: varintField(1), originalOffset: varintField(2) } as const;
 
@@ -32,9 +38,18 @@ export function writeBatchJob(sink: Sink, tag: number, { position, keyHash, opti
     sink.integer(Options.deduplicateMs, options.deduplicateMs);
     sink.string(Options.tenant, options.tenant);
     if (options.ttlMs !== undefined) sink.alwaysInteger(Options.ttlMs, options.ttlMs);
+    writeFeatures(sink, options);
     sink.end();
   }
   sink.end();
+}
+
+function writeFeatures(sink: Sink, { idMode, failuresMax, retryDelayMsMin, retryDelayMsMax, flow }: Init<JobOptions>): void {
+  if (idMode !== undefined) sink.alwaysInteger(Options.idMode, idMode);
+  if (failuresMax !== undefined) sink.alwaysInteger(Options.failuresMax, failuresMax);
+  if (retryDelayMsMin !== undefined) sink.alwaysInteger(Options.retryDelayMsMin, retryDelayMsMin);
+  if (retryDelayMsMax !== undefined) sink.alwaysInteger(Options.retryDelayMsMax, retryDelayMsMax);
+  if (flow != null) writeFlowLink(sink, Options.flow, flow);
 }
 
 export function readBatchJob(reader: ProtoReader): BatchJob {
@@ -48,8 +63,10 @@ export function readBatchJob(reader: ProtoReader): BatchJob {
   return job;
 }
 
+type ReadOptions = { -readonly [Name in keyof JobOptions]: JobOptions[Name] };
+
 export function readJobOptions(reader: ProtoReader): JobOptions {
-  const options: { -readonly [Name in keyof JobOptions]: JobOptions[Name] } = {
+  const options: ReadOptions = {
     priority: 0,
     delayMs: 0,
     deliverAtMs: 0,
@@ -67,9 +84,18 @@ export function readJobOptions(reader: ProtoReader): JobOptions {
     else if (tag === Options.deduplicateMs) options.deduplicateMs = reader.integer();
     else if (tag === Options.tenant) options.tenant = reader.string();
     else if (tag === Options.ttlMs) options.ttlMs = reader.integer();
-    else reader.skip(tag);
+    else readFeature(reader, tag, options);
   }
   return options;
+}
+
+function readFeature(reader: ProtoReader, tag: number, options: ReadOptions): void {
+  if (tag === Options.idMode) options.idMode = reader.int32();
+  else if (tag === Options.failuresMax) options.failuresMax = reader.int32();
+  else if (tag === Options.retryDelayMsMin) options.retryDelayMsMin = reader.integer();
+  else if (tag === Options.retryDelayMsMax) options.retryDelayMsMax = reader.integer();
+  else if (tag === Options.flow) options.flow = readFlowLink(reader.message());
+  else reader.skip(tag);
 }
 
 export function writeDuplicate(sink: Sink, tag: number, { position, originalOffset }: Init<Duplicate>): void {

@@ -1,9 +1,19 @@
 import { crc32 } from "../../../base/algorithms/crc32.js";
 import { murmur2 } from "../../../base/algorithms/murmur2.js";
 import { QuireError } from "../../../base/errors.js";
+import { JOB_FEATURES_LEVEL } from "../../../base/feature-level.js";
 import { limits, queueLimits } from "../../../base/limits.js";
-import { type BatchJob, checkJobOptions, type Duplicate, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../../base/queues/job-options.js";
+import {
+  type BatchJob,
+  checkJobOptions,
+  type Duplicate,
+  hasJobFeatures,
+  type JobOptions,
+  NO_JOB_OPTIONS,
+  PROTOCOL_NAMES,
+} from "../../../base/queues/job-options.js";
 import { Compression, type RecordIndex } from "../../../base/records/record-batch.js";
+import { jobFeaturesNotEnabled, metadataNotRead } from "../../../base/refusals.js";
 import { excessBytesOf } from "../../../base/topics/size-limits.js";
 import type { OfferedBatch } from "../../data-plane-port.js";
 import { encodeJobIndex, type IndexedJob, type Occurrence } from "../../formats/job-index.js";
@@ -61,6 +71,7 @@ export class JobIntake {
         uniqueUntilMs: nowMs + (deduplicateMs || queueLimits.deduplicateMs),
         isDuplicate: originalOffset !== undefined,
       };
+      if (options !== null && hasJobFeatures(options)) Object.assign(job, this.#featuresOf(options));
       if (originalOffset !== undefined) duplicates.push({ position, originalOffset });
       else if (jobId !== "") newIds.set(jobId, job);
       return job;
@@ -75,6 +86,13 @@ export class JobIntake {
       const original = options?.jobId ? this.#partition.state.jobIds.find(options.jobId) : undefined;
       return original !== undefined && original.offset < baseOffset + position ? { position, originalOffset: original.offset } : [];
     });
+  }
+
+  #featuresOf({ idMode, failuresMax = 0, retryDelayMsMin = 0, retryDelayMsMax = 0, flow }: JobOptions): Partial<IndexedJob> {
+    const { featureLevel, ready, self } = this.#partition.services.view;
+    if (featureLevel < JOB_FEATURES_LEVEL) throw ready ? jobFeaturesNotEnabled(featureLevel) : metadataNotRead(self);
+    const retries = failuresMax + retryDelayMsMin + retryDelayMsMax === 0 ? undefined : { failuresMax, retryDelayMsMin, retryDelayMsMax };
+    return { idMode, retries, flow: flow ?? undefined };
   }
 
   #originalOf(jobId: string, nowMs: number): number | undefined {

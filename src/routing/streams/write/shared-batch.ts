@@ -2,7 +2,7 @@
 import { QuireError } from "../../../base/errors.js";
 import { offset } from "../../../base/ids.js";
 import { writeLimits } from "../../../base/limits.js";
-import type { BatchJob, Duplicate } from "../../../base/queues/job-options.js";
+import { type BatchJob, type Duplicate, jobFeaturesBytes } from "../../../base/queues/job-options.js";
 import { excessBytesOf } from "../../../base/topics/size-limits.js";
 import { mergeRecords } from "../../../broker/merge/merge-records.js";
 import { RecordsCursor } from "../../../wire/codecs/records-codec.js";
@@ -28,7 +28,7 @@ const MERGED_SPREAD_MS_MAX = 3_600_000;
 export function encodedPart(batch: PlainBatch, records: readonly PlainRecord[]): EncodedPart {
   let bytes = batch.body.length + records.length * RECORD_GROWTH_BYTES;
   if (records.every(({ job }) => job == null)) return { batch, jobs: undefined, bytes };
-  for (const { job } of records) if (job != null) bytes += JOB_BYTES + Buffer.byteLength(job.jobId) + Buffer.byteLength(job.tenant);
+  for (const { job } of records) if (job != null) bytes += JOB_BYTES + Buffer.byteLength(job.jobId) + Buffer.byteLength(job.tenant) + jobFeaturesBytes(job);
   const limit = writeLimits.writeBytes + excessBytesOf(batch.body);
   if (bytes <= limit) return { batch, jobs: jobsOf(records), bytes };
   const message = `the records and the options of their jobs take ${bytes} bytes; the limit is ${limit}; send fewer records at a time`;

@@ -1,0 +1,76 @@
+/** The job option that makes a record part of a flow. `FlowLink` in the protocol describes its fields. */
+import { QuireError } from "../errors.js";
+import { KIB, MIB } from "../limits.js";
+import { checkGroupName, checkTopicName } from "../names.js";
+
+/** What the failure of a child does to its parent. The position of each name is its number in the protocol. */
+export const ON_FAILURE = ["fail", "skip", "hold", "ignore"] as const;
+export type OnFailure = (typeof ON_FAILURE)[number];
+
+/** The parent or a child of a job. Offsets are unknown until a flow is written, so a job has a number in its flow. */
+export interface FlowRelative {
+  readonly topic: string;
+  readonly partition: number;
+  readonly node: number;
+  /** A position in `ON_FAILURE`. Only for a child. */
+  readonly onFailure: number;
+}
+
+export interface FlowLink {
+  readonly flowId: string;
+  readonly node: number;
+  readonly group: string;
+  readonly parent?: FlowRelative | null;
+  /** Sorted by `node`. */
+  readonly children: readonly FlowRelative[];
+}
+
+export const flowLimits = {
+  /** The jobs of one flow, which are numbered from 0. */
+  jobs: 50_000,
+  children: 10_000,
+  /** The levels of a flow that the client sends, and that `GetFlow` follows. */
+  depth: 1_000,
+  /** Maximum of `flowLinkBytes`. The link shares a message with a record of 1 MiB. */
+  linkBytes: 640 * KIB,
+  /** A partition whose flows take this much memory refuses further ones. */
+  admittedBytes: 48 * MIB,
+  /** The results of accepted flows may fill a partition up to here. */
+  keptBytes: 128 * MIB,
+} as const;
+
+const RELATIVE_BYTES = 20;
+const FLOW_ID = /^[\w-]{1,64}$/;
+
+/** Returns an upper bound for the size of a link in a message. */
+export const flowLinkBytes = ({ flowId, group, parent, children }: FlowLink): number =>
+  children.reduce((sum, { topic }) => sum + RELATIVE_BYTES + topic.length, 2 * RELATIVE_BYTES + flowId.length + group.length + (parent?.topic.length ?? 0));
+
+/** A parent has a lower number than its children, so no flow has a cycle. @throws QuireError INVALID_FIELD, INVALID_NAME */
+export function checkFlowLink(link: FlowLink): void {
+  const { flowId, node, group, parent, children } = link;
+  if (!FLOW_ID.test(flowId)) refuse("flow_id", "must have 1 to 64 of the characters A-Z a-z 0-9 _ -; use a random UUID");
+  checkGroupName(group);
+  checkRange("node", node, 0, flowLimits.jobs - 1);
+  if (children.length > flowLimits.children) refuse("children", `has ${children.length} jobs; the limit is ${flowLimits.children}: add a level of parents`);
+  const bytes = flowLinkBytes(link);
+  if (bytes > flowLimits.linkBytes) refuse("children", `take ${bytes} bytes to name; the limit is ${flowLimits.linkBytes}: add a level of parents`);
+  if (parent != null) checkRelative("parent", parent, 0, node - 1);
+  children.forEach((child, at) => checkRelative("children", child, (children[at - 1]?.node ?? node) + 1, flowLimits.jobs - 1));
+}
+
+function checkRelative(field: string, { topic, partition, node, onFailure }: FlowRelative, nodeMin: number, nodeMax: number): void {
+  checkTopicName(topic);
+  checkRange(`${field}.partition`, partition, 0, 2 ** 31 - 1);
+  checkRange(`${field}.node`, node, nodeMin, nodeMax);
+  checkRange(`${field}.on_failure`, onFailure, 0, ON_FAILURE.length - 1);
+}
+
+function checkRange(field: string, value: number, min: number, max: number): void {
+  if (!Number.isInteger(value) || value < min || value > max) refuse(field, `is ${value}; use a whole number from ${min} to ${max}`);
+}
+
+function refuse(name: string, description: string): never {
+  const field = `flow.${name}`;
+  throw new QuireError("INVALID_FIELD", `${field} ${description}`, { details: { field }, fields: [{ field, description }] });
+}
