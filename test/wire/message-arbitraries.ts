@@ -125,14 +125,18 @@ const some = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(arbi
 const withOptional = <T extends object>(model: { [Key in keyof T]: fc.Arbitrary<T[Key]> }, name: string, arbitrary: fc.Arbitrary<number>) =>
   fc.oneof(record(model), record({ ...model, [name]: arbitrary }));
 const leasedJobs = { partition: int32, leaseId: int64, offsets: some(int64) };
-const settlement = withOptional({ ...leasedJobs, id: int64, outcome: int32, error: text, delayMs: int64 }, "progress", fc.double());
+const settlement = withOptional(
+  { ...leasedJobs, id: int64, outcome: int32, error: text, delayMs: int64, results: some(bytes), stack: text },
+  "progress",
+  fc.double(),
+);
 const open = record({ queueId: int64, workerId: text, description: text, leaseMs: int32 });
 export const workRequest = withOptional({ open: orNull(open), settlements: some(settlement), ping: int64, leave: fc.boolean() }, "creditTotal", int64);
 const columns = { baseTimestampsMs: some(int64), earlierAttempts: some(int32), priorities: some(int32), jobIds: some(text) };
 export const workResponse = withOptional(
   {
     reminders: some(record(leasedJobs)),
-    leases: some(record({ ...leasedJobs, ...columns, records: bytes, alone: fc.boolean(), expiresMs: some(int64), sentMs: int64 })),
+    leases: some(record({ ...leasedJobs, ...columns, records: bytes, alone: fc.boolean(), expiresMs: some(int64), sentMs: int64, wantsResults: fc.boolean() })),
     lost: some(record(leasedJobs)),
     cancelled: some(record(leasedJobs)),
     results: some(record({ id: int64, late: some(int64), lost: some(int64), settled: some(int64), error: orNull(status), leader: orNull(leader) })),

@@ -1,7 +1,9 @@
 /** The requests that queue groups answer, and what they need from the rest of the cluster. Requests and answers are plain data, so JSON can carry them. */
+
 import type { DeathReason } from "../../base/amqp/death-reason.js";
 import type { ServedQueue } from "../../base/amqp/topology.js";
 import type { QuireError } from "../../base/errors.js";
+import type { EncodedResults } from "../../base/queues/job-results.js";
 import type { PrioritySet } from "../../base/queues/priority-share.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { DecodedRecord } from "../formats/record-codec.js";
@@ -28,6 +30,8 @@ export interface LeaseDelivery {
   readonly expiresMs: readonly number[];
   /** The time of the delivery; 0 if no job can expire. */
   readonly sentMs: number;
+  /** Whether the worker should send what its handler returns. */
+  readonly wantsResults?: boolean;
 }
 
 export interface LeasedOffsets {
@@ -64,6 +68,8 @@ export interface Settlement extends LeasedOffsets {
   readonly delayMs: number;
   /** From 0 to 1. Undefined only extends the lease. */
   readonly progress: number | undefined;
+  readonly results?: EncodedResults;
+  readonly stack?: string;
 }
 
 /** The offsets of a settlement that were not simply accepted. */

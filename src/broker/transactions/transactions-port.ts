@@ -1,6 +1,8 @@
 /** The requests about transactions, each for the leader of one partition. They are plain data, and travel between brokers as JSON. All can be repeated. */
+
 import type { QuireError } from "../../base/errors.js";
 import type { Term } from "../../base/ids.js";
+import type { EncodedResults } from "../../base/queues/job-results.js";
 import type { TransactionId } from "../../base/transaction-id.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import type { KafkaProducer } from "../kafka-transactions/id-steps.js";
@@ -48,6 +50,9 @@ export interface JobsProgress {
   readonly lease: number;
   /** Sorted. */
   readonly offsets: readonly number[];
+  /** As in `SettleStep`. From feature level 9 on. */
+  readonly results?: EncodedResults;
+  readonly error?: string;
 }
 
 /** The open transaction of a Kafka producer. */

@@ -1,4 +1,6 @@
 import { inspect } from "node:util";
+import { queueLimits } from "../../base/limits.js";
+import { resultLimits } from "../../base/queues/job-results.js";
 
 /** Causes can form a cycle. */
 const CAUSES_MAX = 3;
@@ -20,4 +22,19 @@ function withCauses(thrown: unknown, causesLeft: number): string {
   const text = message || (name ?? "Error");
   const causeText = cause === undefined || causesLeft === 0 ? "" : withCauses(cause, causesLeft - 1);
   return text.includes(causeText) ? text : `${text}: ${causeText}`;
+}
+
+/** Returns the stack traces of an error and its causes, or "". Never throws. */
+export function stackText(thrown: unknown): string {
+  const stacks: string[] = [];
+  try {
+    for (let error = thrown as Error | undefined; typeof error?.stack === "string" && stacks.length <= CAUSES_MAX; error = error.cause as Error | undefined) {
+      // A long message would leave no room for the frames.
+      const frames = Math.max(0, error.stack.indexOf("\n    at "));
+      stacks.push(error.stack.slice(0, Math.min(frames, queueLimits.errorLength)) + error.stack.slice(frames));
+    }
+  } catch {
+    // A getter has thrown. The traces before it are still useful.
+  }
+  return stacks.join("\nCaused by: ").slice(0, resultLimits.stackLength);
 }

@@ -34,6 +34,7 @@ export class HeldLease {
   readonly partition: number;
   readonly id: number;
   readonly isAlone: boolean;
+  readonly wantsResults: boolean;
   readonly offsets: readonly number[];
   readonly receivedMs: number;
   source: LeaseSource;
@@ -54,6 +55,7 @@ export class HeldLease {
     this.partition = message.partition;
     this.id = message.leaseId;
     this.isAlone = message.alone;
+    this.wantsResults = message.wantsResults;
     this.offsets = message.offsets;
     this.source = source;
     this.receivedMs = receivedMs;

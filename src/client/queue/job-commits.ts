@@ -45,7 +45,8 @@ export class JobCommits {
     return this.#jobs >= JOBS_MAX || this.#bytes >= BYTES_MAX;
   }
 
-  add(lease: HeldLease, position: number, { records, bytes }: Transaction): void {
+  add(lease: HeldLease, position: number, { records, bytes: recordBytes }: Transaction, result: JobResult): void {
+    const bytes = recordBytes + (result.value?.length ?? 0);
     const { queueId, committer, onVerdict, onChange } = this.#parts;
     const { topic, partition, id: leaseId } = lease;
     const verdicts = new Verdicts();
@@ -61,7 +62,7 @@ export class JobCommits {
       onVerdict(lease, position, DONE, verdict);
       onChange();
     };
-    const job = { topic, queueId, partition, leaseId, offset: lease.offsets[position] as number };
+    const job = { topic, queueId, partition, leaseId, offset: lease.offsets[position] as number, result: result.value, error: result.error };
     committer.add({ records, bytes, job, deadlineMs: Number.POSITIVE_INFINITY, signal: this.#closed.signal, done });
   }
 

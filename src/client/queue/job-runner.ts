@@ -3,10 +3,11 @@ import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
 import { isThenable } from "../handlers/handler.js";
 import { calendarOf } from "../shared/calendar-of.js";
-import { errorText } from "./error-text.js";
+import { errorText, stackText } from "./error-text.js";
 import type { HeldLease } from "./held-lease.js";
 import type { Isolation } from "./isolation.js";
 import type { Job, JobResult } from "./job.js";
+import { encodeResult } from "./job-result.js";
 import { DONE, RELEASE } from "./result-sender.js";
 
 export interface JobRunnerParts {
@@ -151,7 +152,7 @@ export class JobRunner {
     } catch (thrown) {
       return this.#end(lease, job, failure(job, thrown));
     }
-    if (!isThenable(returned)) return this.#end(lease, job, success(job));
+    if (!isThenable(returned)) return this.#end(lease, job, success(job, returned));
     const { clock, timeoutMs } = this.#parts;
     const timer = timeoutMs === 0 ? undefined : calendarOf(clock).after(timeoutMs, () => this.#timeOut(lease, job));
     const end = (result: JobResult): void => {
@@ -159,7 +160,7 @@ export class JobRunner {
       this.#end(lease, job, result);
     };
     returned.then(
-      () => end(success(job)),
+      (value) => end(success(job, value)),
       (thrown: unknown) => end(failure(job, thrown)),
     );
   }
@@ -192,7 +193,10 @@ const isDiscarded = ({ abortedBy, usedTx }: Job<unknown>): boolean => abortedBy 
 
 const interrupted = (job: Job<unknown>): JobResult => (job.isBeingValidated ? RELEASE : INTERRUPTED);
 
-const success = (job: Job<unknown>): JobResult => job.chosen ?? (job.isInterrupted || isDiscarded(job) ? INTERRUPTED : DONE);
+const done = (job: Job<unknown>, returned: unknown): JobResult =>
+  returned === undefined || !job.lease.wantsResults ? DONE : { outcome: "done", ...encodeResult(returned) };
+
+const success = (job: Job<unknown>, returned: unknown): JobResult => job.chosen ?? (job.isInterrupted || isDiscarded(job) ? INTERRUPTED : done(job, returned));
 
 const failure = (job: Job<unknown>, thrown: unknown): JobResult =>
-  job.chosen ?? (job.isInterrupted ? interrupted(job) : { outcome: "fail", error: errorText(thrown) });
+  job.chosen ?? (job.isInterrupted ? interrupted(job) : { outcome: "fail", error: errorText(thrown), stack: stackText(thrown) });

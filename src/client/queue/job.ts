@@ -14,6 +14,9 @@ export type JobHandler<Value> = (value: Value, job: Job<Value>) => unknown;
 export interface JobResult {
   readonly outcome: "done" | "fail" | "retry" | "deadLetter" | "release" | "progress";
   readonly error?: string;
+  readonly stack?: string;
+  /** What the handler has returned. */
+  readonly value?: Buffer;
   readonly delayMs?: number;
   readonly progress?: number;
   /** The worker has discarded the records that the handler has sent, so the job is `lost` whatever the broker answers. */
@@ -160,6 +163,7 @@ export interface JobLease {
   readonly partition: number;
   readonly id: number;
   readonly isTransactional: boolean;
+  readonly wantsResults: boolean;
   onProgress(job: Job<unknown>): void;
 }
 

@@ -1,6 +1,7 @@
 import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
 import { DELAYED_RELEASE_LEVEL } from "../../base/feature-level.js";
 import { queueLimits } from "../../base/limits.js";
+import { resultLimits } from "../../base/queues/job-results.js";
 import { OUTCOMES, type SettlementResult } from "../../wire/messages/queue-messages.js";
 import { fromStatus } from "../../wire/status.js";
 import type { HeldLease } from "./held-lease.js";
@@ -26,6 +27,9 @@ interface SettledJobs {
   readonly lease: HeldLease;
   readonly positions: number[];
   readonly verdicts: Verdicts;
+  /** What the handlers have returned, one item for each job. Empty while none has returned anything. */
+  readonly values: Buffer[];
+  valueBytes: number;
 }
 
 export interface ResultSenderParts {
@@ -37,6 +41,7 @@ export interface ResultSenderParts {
 
 export const DONE: JobResult = { outcome: "done" };
 export const RELEASE: JobResult = { outcome: "release" };
+const NO_VALUE = Buffer.alloc(0);
 const ACCEPTED = (): JobVerdict => "accepted";
 const LOST = (): JobVerdict => "lost";
 
@@ -61,17 +66,20 @@ export class ResultSender {
   }
 
   /** Adds the result of a buffered or running job. */
-  add(lease: HeldLease, position: number, result: JobResult): void {
+  add(lease: HeldLease, position: number, own: JobResult): void {
+    const { value = NO_VALUE } = own;
+    const result = value === NO_VALUE ? own : DONE;
     const job = this.#progressed.size === 0 ? undefined : lease.stages[position];
     if (typeof job === "object" && this.#progressed.has(job)) this.#sendProgress(job);
     let settlement = this.#open.get(lease);
-    if (settlement?.result !== result) {
-      const jobs = { lease, positions: [], verdicts: new Verdicts() };
+    if (settlement?.result !== result || settlement.jobs.valueBytes + value.length > resultLimits.settlementBytes) {
+      const jobs = { lease, positions: [], verdicts: new Verdicts(), values: [], valueBytes: 0 };
       settlement = { partition: lease.partition, leaseId: lease.id, result, offsets: [], jobs, link: undefined, wasSent: false };
       this.#open.set(lease, settlement);
       this.#unsent.push(settlement);
     }
     settlement.offsets.push(lease.offsets[position] as number);
+    if (value.length + settlement.jobs.valueBytes > 0) addValue(settlement.jobs, value);
     settlement.jobs.positions.push(position);
     lease.settle(position, settlement.jobs.verdicts);
   }
@@ -99,7 +107,17 @@ export class ResultSender {
       const id = this.#nextId++;
       this.#unanswered.set(id, settlement);
       const error = result.error?.slice(0, queueLimits.errorLength);
-      settlement.link.settle({ id, partition, leaseId, offsets, outcome: OUTCOMES.indexOf(this.#outcomeOf(result)), error, delayMs: result.delayMs });
+      const reported = { results: settlement.jobs?.values, stack: result.stack };
+      settlement.link.settle({
+        id,
+        partition,
+        leaseId,
+        offsets,
+        outcome: OUTCOMES.indexOf(this.#outcomeOf(result)),
+        error,
+        delayMs: result.delayMs,
+        ...reported,
+      });
       return false;
     });
   }
@@ -159,4 +177,10 @@ export class ResultSender {
       .toLeader(partition)
       ?.settle({ partition, leaseId, offsets: [job.offset], outcome: OUTCOMES.indexOf("progress"), progress: job.reportedProgress });
   }
+}
+
+function addValue(jobs: SettledJobs, value: Buffer): void {
+  while (jobs.values.length < jobs.positions.length) jobs.values.push(NO_VALUE);
+  jobs.values.push(value);
+  jobs.valueBytes += value.length;
 }

@@ -1,5 +1,6 @@
 import type * as grpc from "@grpc/grpc-js";
 import { QuireError, toQuireError } from "../../base/errors.js";
+import { resultBytesOf, takeMessage } from "../../base/queues/job-results.js";
 import { openBidi } from "../../wire/call.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { SettlementMessage, WorkOpen, WorkRequest, WorkResponse } from "../../wire/messages/queue-messages.js";
@@ -136,7 +137,7 @@ export class WorkLink implements LeaseSource {
     for (let offsets = 0; count < Math.min(this.#settlements.length, SETTLEMENTS_MAX) && offsets < OFFSETS_MAX; count++) {
       offsets += this.#settlements[count]?.offsets?.length ?? 0;
     }
-    return this.#settlements.splice(0, count);
+    return takeMessage(this.#settlements, count, resultBytesOf);
   }
 
   #count(jobs: number, nowMs: number): void {

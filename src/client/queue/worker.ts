@@ -18,7 +18,7 @@ import type { Job, JobResult } from "./job.js";
 import { JobCommits } from "./job-commits.js";
 import { JobRunner } from "./job-runner.js";
 import { JobWindow, TICK_MS } from "./job-window.js";
-import { DONE, ResultSender } from "./result-sender.js";
+import { ResultSender } from "./result-sender.js";
 import type { JobVerdict } from "./verdicts.js";
 import type { WorkLink } from "./work-link.js";
 import { WorkLinks } from "./work-links.js";
@@ -177,9 +177,9 @@ export class Worker implements AsyncDisposable {
 
   #report(lease: HeldLease, position: number, result: JobResult): void {
     const job = lease.stages[position];
-    const tx = result === DONE && typeof job === "object" ? job.usedTx : undefined;
+    const tx = result.outcome === "done" && typeof job === "object" ? job.usedTx : undefined;
     if (tx === undefined || tx.records.length === 0) this.#results.add(lease, position, result);
-    else this.#commits.add(lease, position, tx);
+    else this.#commits.add(lease, position, tx, result);
     this.#flushSoon();
   }
 

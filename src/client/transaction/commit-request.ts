@@ -19,6 +19,9 @@ export interface JobProgress {
   readonly partition: number;
   readonly leaseId: number;
   readonly offset: number;
+  /** What the handler has returned, or why that cannot be stored. */
+  readonly result?: Buffer | undefined;
+  readonly error?: string | undefined;
 }
 
 /** Records and progress that must take effect together. One transaction of the cluster commits many such requests. */

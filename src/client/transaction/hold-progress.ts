@@ -1,6 +1,8 @@
 /** Adds the offsets and jobs of requests to the present transaction of a producer, and their partitions to `participants`. */
+
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { queueLimits, transactionLimits } from "../../base/limits.js";
+import { resultLimits, takeMessage } from "../../base/queues/job-results.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { ProgressMessage } from "../../wire/messages/transaction-messages.js";
 import { transactionService } from "../../wire/services.js";
@@ -40,21 +42,25 @@ export function holdJobs(
   participants: Set<number>,
 ): Promise<Refusal | undefined> {
   const jobsOf = (item: Item): NonNullable<Init<ProgressMessage>["jobs"]>[number] => {
-    const { queueId, partition, leaseId } = item[0].job as JobProgress;
-    return { queueId, partition, leaseId, offsets: item.map(({ job }) => (job as JobProgress).offset) };
+    const { queueId, partition, leaseId, error } = item[0].job as JobProgress;
+    const results = resultBytesIn(item) === 0 ? [] : item.map(({ job }) => job?.result ?? Buffer.alloc(0));
+    return { queueId, partition, leaseId, offsets: item.map(({ job }) => (job as JobProgress).offset), results, error };
   };
   return hold(calls, producer, { items: byLease(requests), toMessage: (some) => ({ jobs: some.map(jobsOf) }) }, participants);
 }
+
+const resultBytesIn = (requests: readonly CommitRequest[]): number => requests.reduce((sum, { job }) => sum + (job?.result?.length ?? 0), 0);
 
 function byLease(requests: readonly CommitRequest[]): Item[] {
   const open = new Map<string, [CommitRequest, ...CommitRequest[]]>();
   const items: Item[] = [];
   for (const request of requests) {
     if (request.job === undefined) continue;
-    const { queueId, partition, leaseId } = request.job;
-    const key = `${queueId} ${partition} ${leaseId}`;
+    const { queueId, partition, leaseId, result, error = "" } = request.job;
+    const key = `${queueId} ${partition} ${leaseId} ${error}`;
     const item = open.get(key);
-    if (item !== undefined && item.length < queueLimits.jobsAtOnce) item.push(request);
+    const hasRoom = result === undefined || resultBytesIn(item ?? []) + result.length <= resultLimits.settlementBytes;
+    if (item !== undefined && item.length < queueLimits.jobsAtOnce && hasRoom) item.push(request);
     else items.push(open.set(key, [request]).get(key) as Item);
   }
   return items;
@@ -75,7 +81,7 @@ async function hold(calls: Calls, producer: RegisteredProducer, { items, toMessa
   const { producerId, epoch, timeoutMs } = producer;
   const byRequest = new Map<CommitRequest, QuireError>();
   const unasked: Item[][] = [];
-  while (items.length > 0) unasked.push(items.splice(0, transactionLimits.progressPerRequest));
+  while (items.length > 0) unasked.push(takeMessage(items, transactionLimits.progressPerRequest, resultBytesIn));
   for (let asked = unasked.shift(); asked !== undefined; asked = unasked.shift()) {
     const answer = await calls.call(transactionService.AddProgress, { producerId, epoch, progress: toMessage(asked) }, { timeoutMs }).catch(toQuireError);
     // One missing permission refuses the whole call, and must not end the other consumers and workers of this client.

@@ -101,7 +101,7 @@ export function askPartitions<Kind extends keyof PartitionRequests>(
   return routing.forwarder.runEach<PartitionRequest, unknown>(context, {
     items,
     writes: items.some(({ kind }) => kind !== "list" && kind !== "begin"),
-    itemsPerCall: items[0]?.kind === "list" ? 1 : 100,
+    itemsPerCall: items[0]?.kind === "list" ? 1 : items.some((item) => "results" in item) ? 40 : 100,
     local: (request) => answerHere(routing, request),
     remote: async (broker, some) => {
       const outcomes = (await broker.askQueues({ kind: "partitions", requests: some })) as readonly Outcome[];

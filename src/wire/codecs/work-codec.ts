@@ -1,5 +1,6 @@
 /** The codecs of the Work stream. Its messages have several int64 for each job, and a generated codec makes an object for each of them. */
 
+import { queueLimits } from "../../base/limits.js";
 import type { Init } from "../messages/messages.js";
 import type { LeasedJobsMessage, LeaseMessage, SettlementMessage, SettlementResult, WorkOpen, WorkRequest, WorkResponse } from "../messages/queue-messages.js";
 import type { Codec } from "../method.js";
@@ -23,6 +24,8 @@ const Settlement = {
   error: bytesField(6),
   delayMs: varintField(7),
   progress: fixed64Field(8),
+  results: bytesField(9),
+  stack: bytesField(10),
 } as const;
 const Response = {
   reminders: bytesField(1),
@@ -47,6 +50,7 @@ const Lease = {
   alone: varintField(9),
   expiresMs: bytesField(10),
   sentMs: varintField(11),
+  wantsResults: varintField(12),
 } as const;
 const Result = { id: varintField(1), late: bytesField(2), lost: bytesField(3), settled: bytesField(4), error: bytesField(5), leader: bytesField(6) } as const;
 const NO_BYTES = Buffer.alloc(0);
@@ -91,6 +95,8 @@ function writeRequest(sink: Sink, { open, creditTotal, settlements = [], ping, l
     sink.string(Settlement.error, settlement.error);
     sink.integer(Settlement.delayMs, settlement.delayMs);
     if (settlement.progress !== undefined) sink.alwaysDouble(Settlement.progress, settlement.progress);
+    for (const result of settlement.results ?? []) sink.alwaysBytes(Settlement.results, result);
+    sink.string(Settlement.stack, settlement.stack);
     sink.end();
   }
   sink.integer(Request.ping, ping);
@@ -110,7 +116,7 @@ function readOpen(reader: ProtoReader): WorkOpen {
 }
 
 function readSettlement(reader: ProtoReader): SettlementMessage {
-  const settlement: Draft<SettlementMessage> = { id: 0, partition: 0, leaseId: 0, offsets: [], outcome: 0, error: "", delayMs: 0 };
+  const settlement: Draft<SettlementMessage> = { id: 0, partition: 0, leaseId: 0, offsets: [], outcome: 0, error: "", delayMs: 0, results: [], stack: "" };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Settlement.id) settlement.id = reader.integer();
     else if (tag === Settlement.partition) settlement.partition = reader.int32();
@@ -120,9 +126,17 @@ function readSettlement(reader: ProtoReader): SettlementMessage {
     else if (tag === Settlement.error) settlement.error = reader.string();
     else if (tag === Settlement.delayMs) settlement.delayMs = reader.integer();
     else if (tag === Settlement.progress) settlement.progress = reader.double();
+    else if (tag === Settlement.results) readJobResult(reader, settlement.results);
+    else if (tag === Settlement.stack) settlement.stack = reader.string();
     else reader.skip(tag);
   }
   return settlement;
+}
+
+/** Keeps one result beyond the limit, which is enough for a refusal. Empty results share a buffer, because each takes only two bytes of a message. */
+function readJobResult(reader: ProtoReader, results: Uint8Array[]): void {
+  const result = reader.bytes();
+  if (results.length <= queueLimits.jobsAtOnce) results.push(result.length === 0 ? NO_BYTES : result);
 }
 
 export const workResponseCodec: Codec<WorkResponse> = {
@@ -179,6 +193,7 @@ function writeLease(sink: Sink, tag: number, lease: Init<LeaseMessage>): void {
   sink.bool(Lease.alone, lease.alone);
   writePacked(sink, Lease.expiresMs, lease.expiresMs);
   sink.integer(Lease.sentMs, lease.sentMs);
+  sink.bool(Lease.wantsResults, lease.wantsResults);
   sink.end();
 }
 
@@ -195,6 +210,7 @@ function readLease(reader: ProtoReader): LeaseMessage {
     alone: false,
     expiresMs: [],
     sentMs: 0,
+    wantsResults: false,
   };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Lease.partition) lease.partition = reader.int32();
@@ -208,6 +224,7 @@ function readLease(reader: ProtoReader): LeaseMessage {
     else if (tag === Lease.alone) lease.alone = reader.bool();
     else if (isList(tag, Lease.expiresMs)) reader.integers(tag, lease.expiresMs);
     else if (tag === Lease.sentMs) lease.sentMs = reader.integer();
+    else if (tag === Lease.wantsResults) lease.wantsResults = reader.bool();
     else reader.skip(tag);
   }
   return lease;

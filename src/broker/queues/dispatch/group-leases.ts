@@ -5,6 +5,7 @@ import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { StepOutcome } from "../leader/step-writer.js";
 import { timeUnknown } from "../queue-services.js";
 import type { Settlement, Taker, Verdict } from "../queues-port.js";
+import { reportedBy } from "../results/reported-by.js";
 import { forEachRun } from "../state/for-each-run.js";
 import type { GroupState } from "../state/group-state.js";
 import type { StepResult } from "../state/group-steps.js";
@@ -159,9 +160,10 @@ export class GroupLeases {
     const parts = outcome === "fail" ? offsets.map((offset) => [offset]) : outcome === "retry" ? this.#byLastDelivery(offsets, rules) : [offsets];
     const sum: StepResult = { count: 0, refused: [], late: [] };
     let left = parts.length;
+    const reported = reportedBy(settlement, this.#parts.partition.services.view.featureLevel);
     for (const part of parts) {
       const fate = fateOf(settlement, state.tried.get(part[0] ?? 0) ?? UNTRIED, rules);
-      const step = { kind: "settle", group: id, lease, ...fate, offsets: part, ...(mayBeUncommitted && { mayBeUncommitted }) } as const;
+      const step = { kind: "settle", group: id, lease, ...fate, ...reported, offsets: part, ...(mayBeUncommitted && { mayBeUncommitted }) } as const;
       if (isLate) this.#lateResults += 1;
       this.#write(step, isUrgent || isLate || outcome !== "done" || isStrict(settings), (result) => {
         if (isLate && --this.#lateResults === 0) this.#parts.wake();

@@ -39,6 +39,8 @@ export class LeaseDraft {
   hasCompany = false;
   /** Whether the jobs are sent only after their lease is committed, although the group is not strict. */
   mustWait = false;
+  /** Whether the worker should send what its handler returns. */
+  wantsResults = false;
 
   get isFull(): boolean {
     return this.isAlone || this.isClosed || this.bytes >= LeaseDraft.BYTES_MAX || this.offsets.length >= queueLimits.jobsAtOnce;
@@ -99,12 +101,14 @@ export class LeaseDraft {
       alone: this.isAlone,
       expiresMs: this.#expiresMs,
       sentMs: this.#expiresMs.length > 0 ? nowMs : 0,
+      ...(this.wantsResults && { wantsResults: true }),
     };
   }
 
   #without(refused: ReadonlySet<number>): LeaseDraft {
     const rest = new LeaseDraft();
     rest.isAlone = this.isAlone;
+    rest.wantsResults = this.wantsResults;
     const batches = this.#runs.splice(0).flatMap(({ batch, first, last }) => Array<JobRecords>(last - first + 1).fill(batch));
     this.offsets.forEach((offset, at) => {
       if (!refused.has(offset))

@@ -1,6 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
 import { KIB } from "../../../base/limits.js";
 import type { Clock, Timer } from "../../../base/ports.js";
+import { resultBytesOf } from "../../../base/queues/job-results.js";
 import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
 import type { StepResult } from "../state/group-steps.js";
 import type { QueueState } from "../state/queue-state.js";
@@ -27,7 +28,8 @@ const ENTRY_BYTES = 512 * KIB;
 
 const offsetsIn = (step: QueueStep): number => ("offsets" in step ? (step.offsets?.length ?? 0) : 0);
 
-const bytesAtMost = (step: QueueStep): number => 32 * offsetsIn(step) + ("error" in step ? 6 * (step.error?.length ?? 0) : 0) + 256;
+const bytesAtMost = (step: QueueStep): number =>
+  32 * offsetsIn(step) + ("error" in step ? 6 * (step.error?.length ?? 0) : 0) + (step.kind === "settle" ? resultBytesOf(step) : 0) + 256;
 
 /** Proposes the steps of one partition in order, many in one entry. A step fails only if the leadership ends. */
 export class StepWriter {

@@ -142,9 +142,9 @@ export class QueueState implements ModuleState {
   }
 
   /** Ends the lease of held jobs, because their transaction has ended with `entry`. */
-  settleHeld({ group, lease, offsets }: JobsProgress, ending: "done" | "postponed", entry: Frame): void {
+  settleHeld({ group, lease, offsets, ...reported }: JobsProgress, ending: "done" | "postponed", entry: Frame): void {
     forEachRun(offsets, (from, to) => this.groups.get(group)?.held.delete(from, to));
-    this.#applyStep({ kind: "settle", group, lease, offsets, ending }, entry, 0);
+    this.#applyStep({ kind: "settle", group, lease, offsets, ending, ...(ending === "done" && reported) }, entry, 0);
   }
 
   /** Forgets aborted or removed records. No group has begun them, because groups wait for open transactions like all readers. */

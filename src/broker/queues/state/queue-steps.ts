@@ -3,6 +3,7 @@
  * A step is checked when it is applied, because other steps may have been applied since the leader chose it. It then skips the offsets that it does not fit.
  */
 
+import type { EncodedResults } from "../../../base/queues/job-results.js";
 import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
 import { checkVersion } from "../../formats/job-index.js";
@@ -61,7 +62,11 @@ export interface SettleStep {
   readonly offsets?: readonly number[];
   /** The time of the next attempt. Default: immediately. */
   readonly dueMs?: number;
+  /** With `done`, why the jobs have no results. */
   readonly error?: string;
+  /** With `done`, in the order of `offsets`. From feature level 9 on, like `stack`. */
+  readonly results?: EncodedResults;
+  readonly stack?: string;
   /** Set if the jobs become dead letters instead of waiting again. */
   readonly deadReason?: DeadReason;
   /** Whether an earlier leader may have sent the lease without committing it. */

@@ -11,6 +11,7 @@ import { QueueState } from "../../queues/state/queue-state.js";
 import { decodeSteps } from "../steps-codec.js";
 import type { JobsProgress } from "../transactions-port.js";
 import { AbortedOffsets } from "./aborted-offsets.js";
+import { HeldResults } from "./held-results.js";
 import type { HeldOffset, ParticipantResult, ParticipantStep } from "./participant-steps.js";
 
 /** The part of a transaction that is in one partition. */
@@ -49,6 +50,7 @@ export class OpenTransactions implements ModuleState {
   readonly #unreadable = new Map<OpenTransaction, LogIndex | undefined>();
   /** The transaction that holds an offset of each group. */
   readonly #holders = new Map<string, OpenTransaction>();
+  #heldResults = new HeldResults();
 
   constructor(states: ModuleStates) {
     this.#states = states;
@@ -100,6 +102,7 @@ export class OpenTransactions implements ModuleState {
       this.all.set(transactionName(transaction), transaction);
       for (const { group } of transaction.offsets) this.#holders.set(group, transaction);
       for (const jobs of transaction.jobs) this.#states.stateOf(QueueState).hold(jobs);
+      for (const jobs of transaction.jobs) this.#heldResults.add(jobs);
     }
     for (const transaction of saved.filter(({ ranges }) => ranges.length > 0).sort((a, b) => firstOffsetOf(a) - firstOffsetOf(b)))
       this.#noteRecords(transaction);
@@ -110,6 +113,7 @@ export class OpenTransactions implements ModuleState {
     this.#withRecords.clear();
     this.#unreadable.clear();
     this.#holders.clear();
+    this.#heldResults = new HeldResults();
   }
 
   #addBatch(entry: Frame): void {
@@ -178,11 +182,12 @@ export class OpenTransactions implements ModuleState {
     const queues = this.#states.stateOf(QueueState);
     const earlier = this.all.get(transactionName(step))?.jobs.filter((jobs) => jobs.group === group && jobs.lease === lease) ?? [];
     const held = new Set(earlier.flatMap(({ offsets }) => offsets));
-    const jobs = { group, lease, offsets: step.offsets.filter((offset) => !held.has(offset)) };
+    const jobs = { group, lease, offsets: step.offsets.filter((offset) => !held.has(offset)), ...this.#heldResults.of(step, held) };
     if (jobs.offsets.length === 0) return ACCEPTED;
     const lost = queues.unholdable(jobs);
     if (lost.length > 0) return { kind: "lost", offsets: lost };
     queues.hold(jobs);
+    this.#heldResults.add(jobs);
     this.#open(step, entry).jobs.push(jobs);
     return ACCEPTED;
   }
@@ -196,6 +201,7 @@ export class OpenTransactions implements ModuleState {
       if (isCommitted) this.#commitOffset(held, entry);
     }
     for (const jobs of transaction.jobs) this.#states.stateOf(QueueState).settleHeld(jobs, isCommitted ? "done" : "postponed", entry);
+    for (const jobs of transaction.jobs) this.#heldResults.delete(jobs);
     const { producerId, epoch } = transaction;
     this.#states.find(StoredGroups)?.step({ kind: "end", producerId, epoch, commit: isCommitted }, entry.index);
     if (!isCommitted && transaction.ranges.length > 0) this.#abortRecords(transaction, logStartOffset);

@@ -12,6 +12,7 @@ import { Admissions, type Admit } from "../../kafka-transactions/admissions.js";
 import type { KafkaProducer } from "../../kafka-transactions/id-steps.js";
 import { PartitionState } from "../../partition/partition-state.js";
 import type { LocalQueues } from "../../queues/local-queues.js";
+import { reportedBy } from "../../queues/results/reported-by.js";
 import { CombiningWriter } from "../combining-writer.js";
 import type { TransactionServices } from "../transaction-services.js";
 import type { AdmittedTransaction, Held, TransactionRequest } from "../transactions-port.js";
@@ -123,13 +124,15 @@ export class Participant implements ParticipantObserver {
   }
 
   /** @throws QuireError GROUP_NOT_FOUND, NOT_READY */
-  async holdJobs({ producerId, epoch, partition, group, lease, offsets }: TransactionRequest<"hold-jobs">): Promise<Held> {
-    const { writer } = this.#services.queues.dispatcher(group, partition).partition;
+  async holdJobs(request: TransactionRequest<"hold-jobs">): Promise<Held> {
+    const { producerId, epoch, partition, group, lease, offsets } = request;
+    const { writer, services } = this.#services.queues.dispatcher(group, partition).partition;
     // The grant of the lease may still wait for its entry, and must come first.
     writer.flush();
     if (writer.isStalled)
       throw new QuireError("NOT_READY", `the leader of ${this.at.topic}/${partition} is changing; try again in a moment`, { retryAfterMs: 20 });
-    const result = await this.#writer.write({ kind: "hold-jobs", producerId, epoch, group, lease, offsets });
+    const reported = reportedBy({ ...request, outcome: "done" }, services.view.featureLevel);
+    const result = await this.#writer.write({ kind: "hold-jobs", producerId, epoch, group, lease, offsets, ...reported });
     return { participant: this.replica.replicaSetId, lost: result.kind === "lost" ? result.offsets : [] };
   }
 

@@ -1,6 +1,7 @@
 /** Checks of the messages of a StreamJobs stream. */
 
 import { queueLimits, relayedWorkLimits } from "../../../base/limits.js";
+import { type EncodedResults, resultBytesOf, resultLimits } from "../../../base/queues/job-results.js";
 import type { LeasedOffsets, Settlement } from "../../../broker/queues/queues-port.js";
 import type { JobResult } from "../../../wire/messages/queue-messages.js";
 import { count, refuseField } from "../validate.js";
@@ -11,6 +12,7 @@ import { resultFields } from "./queue-fields.js";
 export interface TokenSettlement extends Settlement {
   readonly offsets: number[];
   readonly tokens: string[];
+  readonly results?: (string | null)[];
 }
 
 /** Joins neighbouring results, because each settlement becomes a step in the log. @throws QuireError INVALID_FIELD */
@@ -20,20 +22,27 @@ export function parseResults(results: readonly JobResult[], queueId: number): To
   const lastByPartition = new Map<number, TokenSettlement>();
   for (const [at, result] of results.entries()) {
     const { partition, leaseId, offset } = ownToken(result.token, `results[${at}].token`, queueId);
-    const { outcome, error, delayMs, progress } = resultFields(result, `results[${at}]`);
+    const { outcome, error, delayMs, progress, results: returned, stack } = resultFields(result, `results[${at}]`);
     const last = lastByPartition.get(partition);
     const isSame = last?.leaseId === leaseId && last.outcome === outcome && last.error === error && last.delayMs === delayMs && last.progress === progress;
     // A job that occurs twice gets a verdict of its own each time.
-    if (isSame && offset > (last.offsets.at(-1) as number)) {
+    if (isSame && stack === undefined && hasRoom(last, returned) && offset > (last.offsets.at(-1) as number)) {
       last.offsets.push(offset);
       last.tokens.push(result.token);
+      last.results?.push(returned?.[0] ?? null);
     } else {
-      const settlement = { partition, leaseId, offsets: [offset], tokens: [result.token], outcome, error, delayMs, progress };
+      const reported = { ...(returned && { results: [...returned] }), ...(stack && { stack }) };
+      const settlement = { ...reported, partition, leaseId, offsets: [offset], tokens: [result.token], outcome, error, delayMs, progress };
       lastByPartition.set(partition, settlement);
       settlements.push(settlement);
     }
   }
   return settlements;
+}
+
+function hasRoom(settlement: TokenSettlement, results: EncodedResults | undefined): boolean {
+  if (results === undefined) return settlement.stack === undefined;
+  return settlement.results !== undefined && resultBytesOf(settlement) + resultBytesOf({ results }) <= resultLimits.settlementBytes;
 }
 
 /** @throws QuireError INVALID_FIELD */

@@ -17,6 +17,7 @@ import { jobsOf, refusalIn } from "./job-messages.js";
 import { parseHeldTokens, parseResults, type TokenSettlement } from "./job-stream-requests.js";
 import { jobToken } from "./job-token.js";
 import { descriptionField, leaseMsField } from "./queue-fields.js";
+import { weightOf } from "./result-fields.js";
 
 /** A message is written at this size, so that it fits into the 4 MiB of gRPC with the next lease. */
 const MESSAGE_BYTES = 512 * KIB;
@@ -170,7 +171,8 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
   #settle(work: Work, topic: string, { tokens, ...settlement }: TokenSettlement): void {
     const { partition, offsets, outcome } = settlement;
     if (outcome !== "progress") for (const token of tokens) this.#tokens.delete(token);
-    this.#settling += tokens.length;
+    const weight = weightOf(settlement);
+    this.#settling += weight;
     const refuse = (token: string, thrown: unknown): void =>
       void this.#add(TOKEN_BYTES + limits.errorBytes).verdicts.push({ token, error: toStatus(partRefused(thrown, this.#edge)) });
     const judge = (verdict: Verdict): void => {
@@ -184,7 +186,7 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
       }
     };
     const answered = (): void => {
-      this.#settling -= tokens.length;
+      this.#settling -= weight;
       this.#readOrPause();
       this.#endIfDone();
     };

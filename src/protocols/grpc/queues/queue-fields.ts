@@ -2,13 +2,15 @@
 
 import type { CallContext } from "../../../base/call-context.js";
 import { limits, queueLimits } from "../../../base/limits.js";
-import type { Settlement } from "../../../broker/queues/queues-port.js";
+import { resultLimits } from "../../../base/queues/job-results.js";
+import type { LeasedOffsets, Settlement } from "../../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
 import { catchUpWithTopic } from "../../../routing/newest-topic.js";
 import { findQueue } from "../../../routing/queues/queue-groups.js";
 import { type JobResult, OUTCOMES } from "../../../wire/messages/queue-messages.js";
 import type { Edge } from "../edge.js";
 import { groupName, integer, integerOr, refuseField, topicName } from "../validate.js";
+import { singleResult } from "./result-fields.js";
 
 export interface QueueName {
   readonly topic: string;
@@ -36,14 +38,15 @@ export function descriptionField(value: string, field: string): string {
 }
 
 /** @param field the path of the message */
-export function resultFields(result: Omit<JobResult, "token">, field: string): Pick<Settlement, "outcome" | "error" | "delayMs" | "progress"> {
+export function resultFields(result: Omit<JobResult, "token" | "result"> & Partial<JobResult>, field: string): Omit<Settlement, keyof LeasedOffsets> {
   const { error, progress } = result;
   const outcome = OUTCOMES[result.outcome] ?? refuseField(`${field}.outcome`, `is ${result.outcome}`, `use a value from 0 to ${OUTCOMES.length - 1}`);
   if (progress !== undefined && !(progress >= 0 && progress <= 1)) refuseField(`${field}.progress`, `is ${progress}`, "it must be from 0 to 1");
   const delayMs = integer(result.delayMs, `${field}.delay_ms`, 0, queueLimits.delayMs);
-  return { outcome, error: shortened(error), delayMs, progress };
+  const reported = outcome === "done" ? singleResult(result.result) : result.stack && { stack: shortened(result.stack, resultLimits.stackLength) };
+  return { outcome, error: shortened(error), delayMs, progress, ...reported };
 }
 
 /** Copies the beginning, because a slice keeps the whole text in memory, and thousands of results may wait for a leader. */
-const shortened = (error: string): string =>
-  error.length <= queueLimits.errorLength ? error : Buffer.from(error.slice(0, queueLimits.errorLength)).toString();
+export const shortened = (text: string, lengthMax: number = queueLimits.errorLength): string =>
+  text.length <= lengthMax ? text : Buffer.from(text.slice(0, lengthMax)).toString();

@@ -12,6 +12,7 @@ import { streamSteps } from "../security/method-table.js";
 import type { BidiHandler, BidiStream } from "../server-stream.js";
 import { count, integer, memberIdField, offsetField, partitionNumber, refuseField, required } from "../validate.js";
 import { descriptionField, leaseMsField, queueIdField, resultFields } from "./queue-fields.js";
+import { resultList, weightOf } from "./result-fields.js";
 
 /** The worker gets no further jobs while this many bytes wait for it. */
 const WAITING_BYTES_MAX = MIB;
@@ -154,9 +155,10 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
   }
 
   #settle({ info }: LocalQueue, id: number, settlement: Settlement): void {
-    const { partition, offsets } = settlement;
+    const { partition } = settlement;
+    const weight = weightOf(settlement);
     const done = (outcome: Verdict | Error): void => {
-      this.#settling -= offsets.length;
+      this.#settling -= weight;
       if (outcome instanceof Error) {
         const { error, leader } = refused(this.#edge, answerOf(outcome, this.#edge), { topic: info.topic, partition });
         if (id !== 0) this.#add(limits.errorBytes).results.push({ id, error, leader });
@@ -167,7 +169,7 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
       this.#readOrPause();
       this.#endIfDone();
     };
-    this.#settling += offsets.length;
+    this.#settling += weight;
     try {
       this.#edge.queues.dispatcher(info.id, partition).leases.settle(settlement, done, false, this);
     } catch (thrown) {
@@ -233,5 +235,6 @@ function parseSettlement(message: SettlementMessage, at: number): Settlement {
     leaseId: integer(message.leaseId, `${field}.lease_id`, 1, Number.MAX_SAFE_INTEGER),
     offsets: message.offsets,
     ...resultFields(message, field),
+    ...resultList(message, field),
   };
 }

@@ -1,4 +1,5 @@
 import { QuireError } from "../../../base/errors.js";
+import { resultBytesOf, takeMessage } from "../../../base/queues/job-results.js";
 import type { BrokerInfo } from "../../../cluster/view.js";
 import type { NumberedSettlement, OpenWorkChannel, WorkerIdentity, WorkReport } from "../../../routing/streams/work/work-channel.js";
 import type { BrokerStreams } from "../../../wire/broker-streams.js";
@@ -26,17 +27,21 @@ export function grpcWorkChannels(streams: BrokerStreams<BrokerInfo>): OpenWorkCh
     return {
       messagesOfBroker,
       send({ creditTotal, settlements, ping }) {
-        const part = (from: number): Init<SettlementMessage>[] => settlements.slice(from, from + SETTLEMENTS_PER_MESSAGE).map(settlementMessage);
-        stream.send({ open, creditTotal, settlements: part(0), ping });
+        const unsent = settlements.map(settlementMessage);
+        stream.send({ open, creditTotal, settlements: takeMessage(unsent, SETTLEMENTS_PER_MESSAGE, resultBytesOf), ping });
         open = undefined;
-        for (let from = SETTLEMENTS_PER_MESSAGE; from < settlements.length; from += SETTLEMENTS_PER_MESSAGE) stream.send({ settlements: part(from) });
+        while (unsent.length > 0) stream.send({ settlements: takeMessage(unsent, SETTLEMENTS_PER_MESSAGE, resultBytesOf) });
       },
       close: () => stream.cancel(),
     };
   };
 }
 
-const settlementMessage = (settlement: NumberedSettlement): Init<SettlementMessage> => ({ ...settlement, outcome: OUTCOMES.indexOf(settlement.outcome) });
+const settlementMessage = (settlement: NumberedSettlement): Init<SettlementMessage> => ({
+  ...settlement,
+  outcome: OUTCOMES.indexOf(settlement.outcome),
+  results: settlement.results?.map((result) => Buffer.from(result ?? "", "base64")),
+});
 
 const reportOf = ({ reminders, leases, lost, cancelled, results, pong, waitingPriority = -1 }: WorkResponse): WorkReport => ({
   reminders,

@@ -1,13 +1,19 @@
 import { queueLimits, transactionLimits } from "../../../base/limits.js";
+import { resultBytesOf, resultLimits } from "../../../base/queues/job-results.js";
 import type { Progress } from "../../../routing/transactions/add-progress.js";
 import type { ProgressMessage } from "../../../wire/messages/transaction-messages.js";
 import { parseJobToken } from "../queues/job-token.js";
+import { shortened } from "../queues/queue-fields.js";
+import { resultList, singleResult } from "../queues/result-fields.js";
 import { count, groupName, integer, memberIdField, offsetField, partitionNumber, refuseField, topicName } from "../validate.js";
 
 /** @throws QuireError INVALID_FIELD, INVALID_NAME */
 export function parseProgress(message: ProgressMessage | null, countMin: number): Progress {
-  const { offsets = [], jobs = [], jobTokens = [] } = message ?? {};
+  const { offsets = [], jobs = [], jobTokens = [], jobResults = [] } = message ?? {};
   count([...offsets, ...jobs, ...jobTokens], "progress", countMin, transactionLimits.progressPerRequest);
+  if (jobResults.length > 0) count(jobResults, "progress.job_results", jobTokens.length, jobTokens.length);
+  const bytes = jobs.reduce((sum, item) => sum + resultBytesOf(item), resultBytesOf({ results: jobResults }));
+  if (bytes > resultLimits.messageBytes) refuseField("progress", `has ${bytes} bytes of results`, `the limit is ${resultLimits.messageBytes}: send fewer jobs`);
   const seen = new Set<string>();
   return {
     offsets: offsets.map((item, i) => {
@@ -17,7 +23,10 @@ export function parseProgress(message: ProgressMessage | null, countMin: number)
       seen.add(key);
       return parsed;
     }),
-    jobs: [...jobs.map((item, i) => parseJobs(item, `progress.jobs[${i}]`)), ...jobTokens.map(parseToken)],
+    jobs: [
+      ...jobs.map((item, i) => parseJobs(item, `progress.jobs[${i}]`)),
+      ...jobTokens.map((token, i) => ({ ...parseToken(token, i), ...singleResult(jobResults[i]) })),
+    ],
   };
 }
 
@@ -37,11 +46,15 @@ function parseOffset(item: ProgressMessage["offsets"][number], field: string): P
 
 function parseJobs(item: ProgressMessage["jobs"][number], field: string): Progress["jobs"][number] {
   count(item.offsets, `${field}.offsets`, 1, queueLimits.jobsAtOnce);
+  const offsets = [...new Set(item.offsets.map((offset) => offsetField(offset, `${field}.offsets`)))].sort((a, b) => a - b);
+  const results = new Map(resultList(item, field)?.results.map((result, at) => [item.offsets[at], result]));
   return {
     group: integer(item.queueId, `${field}.queue_id`, 1, Number.MAX_SAFE_INTEGER),
     partition: partitionNumber(item.partition, `${field}.partition`),
     lease: integer(item.leaseId, `${field}.lease_id`, 1, Number.MAX_SAFE_INTEGER),
-    offsets: [...new Set(item.offsets.map((offset) => offsetField(offset, `${field}.offsets`)))].sort((a, b) => a - b),
+    offsets,
+    ...(results.size > 0 && { results: offsets.map((offset) => results.get(offset) ?? null) }),
+    ...(item.error && { error: shortened(item.error) }),
   };
 }
 

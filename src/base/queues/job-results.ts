@@ -1,0 +1,39 @@
+/** The limits of what jobs leave behind: results, stack traces and the list of finished jobs. */
+import { KIB, MIB } from "../limits.js";
+
+export const resultLimits = {
+  resultBytes: 64 * KIB,
+  /** The results of one settlement, which become one step in the log. */
+  settlementBytes: 512 * KIB,
+  /** The results in one request of a transaction. Workers also begin a new message at this size. */
+  messageBytes: 2 * MIB,
+  /** The results that the open transactions of a partition hold, in base64. */
+  heldBytesPerPartition: 32 * MIB,
+  /** Longer stack traces are cut. */
+  stackLength: 4_000,
+} as const;
+
+/** One result for each job, in base64. Null for a job without one. */
+export type EncodedResults = readonly (string | null)[];
+
+export const resultTooLarge = (bytes: number): string =>
+  `the result has ${bytes} bytes, and the limit is ${resultLimits.resultBytes}; store it elsewhere, and return its address`;
+
+interface WithResults {
+  readonly results?: readonly ({ readonly length: number } | null | undefined)[] | undefined;
+  readonly stack?: string | undefined;
+}
+
+/** Returns the maximum size of the results and the stack trace in a message. */
+export const resultBytesOf = ({ results, stack }: WithResults): number =>
+  (results?.reduce((sum, result) => sum + (result?.length ?? 0), 0) ?? 0) + 3 * (stack?.length ?? 0);
+
+/** Removes and returns the first items whose results fit into one message: at least one, and at most `countMax`. */
+export function takeMessage<Item>(items: Item[], countMax: number, bytesOf: (item: Item) => number): Item[] {
+  let count = 0;
+  for (let bytes = 0; count < Math.min(items.length, countMax); count++) {
+    bytes += bytesOf(items[count] as Item);
+    if (count > 0 && bytes > resultLimits.messageBytes) break;
+  }
+  return items.splice(0, count);
+}
