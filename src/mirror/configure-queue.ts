@@ -3,7 +3,10 @@ import { QUEUE_NUMBERS } from "../base/queues/queue-settings.js";
 import type { QueueOptions, QueueSummary } from "../client/index.js";
 import { at, type MirrorContext } from "./mirror-context.js";
 
-const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, strict, filter }: QueueSummary, prefix = ""): QueueOptions => ({
+const optionsOf = (
+  { order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, tenantLimits, strict, filter }: QueueSummary,
+  prefix = "",
+): QueueOptions => ({
   order,
   afterDeadLetter,
   // A group from an older release may have a lower number than a request may set.
@@ -11,6 +14,7 @@ const optionsOf = ({ order, afterDeadLetter, retries, deadLetterTopic, onExpiry,
   deadLetterTopic: prefix + deadLetterTopic,
   onExpiry,
   limits,
+  tenantLimits: tenantLimits ?? { concurrency: 0, rate: 0 },
   strict,
   filter: filter ?? null,
 });

@@ -16,6 +16,10 @@ export interface QueueSettings {
   readonly concurrencyMax: number;
   readonly rateMax: number;
   readonly ratePeriodMs: number;
+  /** These three are absent until they are set. From feature level 9 on. */
+  readonly tenantConcurrencyMax?: number;
+  readonly tenantRateMax?: number;
+  readonly tenantRatePeriodMs?: number;
   readonly strict: boolean;
   readonly paused: boolean;
   /** Absent means 0. From feature level 9 on. */
@@ -34,6 +38,9 @@ export const QUEUE_NUMBERS = {
   concurrencyMax: { value: 0, min: 0, max: 1_000_000 },
   rateMax: { value: 0, min: 0, max: 1_000_000_000 },
   ratePeriodMs: { value: 1_000, min: 1, max: 86_400_000 },
+  tenantConcurrencyMax: { value: 0, min: 0, max: 1_000_000 },
+  tenantRateMax: { value: 0, min: 0, max: 1_000_000_000 },
+  tenantRatePeriodMs: { value: 1_000, min: 1, max: 86_400_000 },
   abandonAfterMs: { value: 0, min: 0, max: queueLimits.delayMs },
 } as const;
 
@@ -61,8 +68,11 @@ export const defaultQueueSettings = (topic: string, group: string): QueueSetting
 /** Whether the group has a limit that counts across all partitions. */
 export const isLimited = ({ concurrencyMax, rateMax }: QueueSettings): boolean => concurrencyMax > 0 || rateMax > 0;
 
+export const hasTenantLimits = ({ tenantConcurrencyMax = 0, tenantRateMax = 0 }: Partial<QueueSettings>): boolean =>
+  tenantConcurrencyMax > 0 || tenantRateMax > 0;
+
 /** Whether a job is sent only after its lease is committed. Order and limits depend on it, because a new leader must know every running job. */
-export const isStrict = (settings: QueueSettings): boolean => settings.strict || settings.orderByKey || isLimited(settings);
+export const isStrict = (settings: QueueSettings): boolean => settings.strict || settings.orderByKey || isLimited(settings) || hasTenantLimits(settings);
 
 /** Checks the numbers of a request. @throws QuireError INVALID_SETTING */
 export function checkQueueNumbers(given: Partial<QueueSettings>): void {
@@ -71,7 +81,7 @@ export function checkQueueNumbers(given: Partial<QueueSettings>): void {
 
 /** Checks the settings that a metadata command would leave. @throws QuireError INVALID_SETTING, INVALID_NAME */
 export function checkQueueSettings(settings: QueueSettings, topic: string): void {
-  for (const [name, bounds] of Object.entries(STORED_NUMBERS)) checkNumber({ abandonAfterMs: 0, ...settings }, name, bounds);
+  for (const [name, bounds] of Object.entries(STORED_NUMBERS)) checkNumber({ [name]: bounds.value, ...settings }, name, bounds);
   const { retryDelayMsMin, retryDelayMsMax, deadLetterTopic, holdKeys, orderByKey } = settings;
   if (retryDelayMsMin > retryDelayMsMax) refuse("retryDelayMsMin", `is ${retryDelayMsMin}; it must not exceed the longest delay, ${retryDelayMsMax}`);
   if (holdKeys && !orderByKey) refuse("holdKeys", "is set, but the group is not ordered by key; set both, or neither");

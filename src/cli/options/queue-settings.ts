@@ -20,6 +20,9 @@ export const queueSettingOptions = {
   concurrency: number("Maximum number of jobs that all workers together run. 0: no limit"),
   rate: number("Maximum number of jobs that begin in --rate-period. 0: no limit"),
   "rate-period": text("The period of --rate, such as 1min"),
+  "tenant-concurrency": number("Like --concurrency, for each tenant or key"),
+  "tenant-rate": number("Like --rate, for each tenant or key"),
+  "tenant-rate-period": text("The period of --tenant-rate, such as 1min"),
   "after-dead-letter": {
     choices: ["pass", "hold"],
     requiresArg: true,
@@ -57,6 +60,11 @@ export function queueSettingsFrom(args: InferredOptionTypes<typeof queueSettingO
       ...ifGiven("concurrency", numberWithin("concurrency", args.concurrency, QUEUE_NUMBERS.concurrencyMax)),
       ...ifGiven("rate", numberWithin("rate", args.rate, QUEUE_NUMBERS.rateMax)),
       ...ifGiven("ratePeriodMs", durationWithin("rate-period", args["rate-period"], QUEUE_NUMBERS.ratePeriodMs)),
+    },
+    tenantLimits: {
+      ...ifGiven("concurrency", numberWithin("tenant-concurrency", args["tenant-concurrency"], QUEUE_NUMBERS.tenantConcurrencyMax)),
+      ...ifGiven("rate", numberWithin("tenant-rate", args["tenant-rate"], QUEUE_NUMBERS.tenantRateMax)),
+      ...ifGiven("ratePeriodMs", durationWithin("tenant-rate-period", args["tenant-rate-period"], QUEUE_NUMBERS.tenantRatePeriodMs)),
     },
     ...ifGiven("afterDeadLetter", args["after-dead-letter"]),
     ...ifGiven("deadLetterTopic", args["dead-letter-topic"]),

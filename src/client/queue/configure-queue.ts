@@ -1,7 +1,7 @@
-import { FILTERS_LEVEL } from "../../base/feature-level.js";
+import { FILTERS_LEVEL, JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
 import { normalFilter } from "../../base/filters/filter.js";
-import type { QueueSettings } from "../../base/queues/queue-settings.js";
-import { filtersNotEnabled } from "../../base/refusals.js";
+import { hasTenantLimits, type QueueSettings } from "../../base/queues/queue-settings.js";
+import { filtersNotEnabled, jobFeaturesNotEnabled } from "../../base/refusals.js";
 import type { QueueMessage } from "../../wire/messages/queue-messages.js";
 import { clusterService, queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
@@ -18,11 +18,15 @@ export interface QueueConfiguration {
 
 /** Creates or changes a queue group. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, and the errors of `ConfigureQueue` @internal */
 export async function configureQueue({ calls, cache }: Metadata, request: QueueConfiguration, limits: CallLimits): Promise<QueueMessage> {
+  const currentLevel = async (): Promise<number> => (await calls.call(clusterService.GetMetadata, { pageSize: 1 }, limits)).metadata?.featureLevel || 1;
   // A broker of an earlier release would ignore the filter, and create a group that gets all records.
   if (normalFilter(request.settings.filter) !== undefined && cache.featureLevel < FILTERS_LEVEL) {
-    const { metadata } = await calls.call(clusterService.GetMetadata, { pageSize: 1 }, limits);
-    const featureLevel = Math.max(1, metadata?.featureLevel ?? 0);
+    const featureLevel = await currentLevel();
     if (featureLevel < FILTERS_LEVEL) throw filtersNotEnabled(featureLevel);
+  }
+  if (hasTenantLimits(request.settings) && cache.featureLevel < JOB_FEATURES_LEVEL) {
+    const featureLevel = await currentLevel();
+    if (featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(featureLevel, "limits for each tenant");
   }
   return (await calls.call(queueService.ConfigureQueue, request, limits)).queue as QueueMessage;
 }

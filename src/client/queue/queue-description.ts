@@ -1,16 +1,19 @@
 import type { AmqpName } from "../../base/amqp/topology.js";
 import { type Filter, normalFilter } from "../../base/filters/filter.js";
+import { tenantLimitsOf } from "../../base/queues/tenant-limits.js";
 import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/messages/queue-messages.js";
 import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
 import type { QueueLimits, QueueOptions, QueueRetries } from "./work-options.js";
 
 /** A queue group with its settings. */
-export interface QueueSummary extends Required<Omit<QueueOptions, "retries" | "limits" | "abandonAfterMs" | "filter">> {
+export interface QueueSummary extends Required<Omit<QueueOptions, "retries" | "limits" | "tenantLimits" | "abandonAfterMs" | "filter">> {
   readonly topic: string;
   readonly group: string;
   readonly paused: boolean;
   readonly retries: Required<QueueRetries>;
   readonly limits: Required<QueueLimits>;
+  /** Absent if tenants have no limits. */
+  readonly tenantLimits?: Required<QueueLimits>;
   /** Absent if the group is never abandoned. */
   readonly abandonAfterMs?: number;
   /** Absent if every record is a job. */
@@ -122,6 +125,7 @@ export interface JobEvent extends JobPlace {
 /** @internal */
 export function queueSummary({ topic, group, settings, amqpQueue }: QueueMessage): QueueSummary {
   const { failuresMax = 0, retryDelayMsMin = 0, retryDelayMsMax = 0, lostLeasesMax = 0, concurrencyMax = 0, rateMax = 0, ratePeriodMs = 0 } = settings ?? {};
+  const tenantLimits = tenantLimitsOf(settings ?? {});
   const filter = normalFilter(settings?.filter);
   return {
     topic,
@@ -133,6 +137,7 @@ export function queueSummary({ topic, group, settings, amqpQueue }: QueueMessage
     deadLetterTopic: settings?.deadLetterTopic ?? "",
     onExpiry: settings?.discardExpired === true ? "discard" : "deadLetter",
     limits: { concurrency: concurrencyMax, rate: rateMax, ratePeriodMs },
+    ...(tenantLimits.concurrency + tenantLimits.rate > 0 && { tenantLimits }),
     strict: settings?.strict ?? false,
     ...(settings?.abandonAfterMs ? { abandonAfterMs: settings.abandonAfterMs } : {}),
     ...(filter && { filter }),

@@ -23,6 +23,8 @@ export interface QueueOptions {
   readonly onExpiry?: "deadLetter" | "discard";
   /** Limits for all workers together. */
   readonly limits?: QueueLimits;
+  /** Limits for each tenant, across all workers. The tenant of a job is its `tenant` or else its key. All jobs with neither count as one tenant. */
+  readonly tenantLimits?: QueueLimits;
   /**
    * Whether a job is sent only after its lease is on the disks of W replicas. No attempt is then uncounted when a broker fails, and each job begins one commit
    * later. Always so with an order or a limit. Default: false.
@@ -112,10 +114,22 @@ const NUMBERS = {
   blockedMsMax: { value: 300_000, min: 0, max: TIMER_MS_MAX },
 } as const;
 /** @internal */
-export const QUEUE_NAMES = ["order", "afterDeadLetter", "retries", "deadLetterTopic", "onExpiry", "limits", "strict", "abandonAfterMs", "filter"];
+export const QUEUE_NAMES = [
+  "order",
+  "afterDeadLetter",
+  "retries",
+  "deadLetterTopic",
+  "onExpiry",
+  "limits",
+  "tenantLimits",
+  "strict",
+  "abandonAfterMs",
+  "filter",
+];
 const WORK_NAMES = [...QUEUE_NAMES, ...Object.keys(NUMBERS), "from", "transactional", "clientId", "signal"];
 const RETRIES = { attempts: "failuresMax", delayMsMin: "retryDelayMsMin", delayMsMax: "retryDelayMsMax", lostLeases: "lostLeasesMax" } as const;
 const LIMITS = { concurrency: "concurrencyMax", rate: "rateMax", ratePeriodMs: "ratePeriodMs" } as const;
+const TENANT_LIMITS = { concurrency: "tenantConcurrencyMax", rate: "tenantRateMax", ratePeriodMs: "tenantRatePeriodMs" } as const;
 
 /** @throws QuireError INVALID_NAME, INVALID_SETTING @internal */
 export function resolveWorkOptions(topic: string, group: string, given: WorkOptions): ResolvedWorkOptions {
@@ -156,6 +170,7 @@ export function settingsOf({
   deadLetterTopic,
   onExpiry,
   limits: given = {},
+  tenantLimits = {},
   strict,
   abandonAfterMs,
   filter,
@@ -172,6 +187,7 @@ export function settingsOf({
     filter: filter === null ? {} : checkFilter(filter),
     ...numbersOf("retries", retries, RETRIES),
     ...numbersOf("limits", given, LIMITS),
+    ...numbersOf("tenantLimits", tenantLimits, TENANT_LIMITS),
   };
   if (settings.holdKeys === true && order === "none") refuse("afterDeadLetter", 'afterDeadLetter "hold" needs order "key"');
   return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));

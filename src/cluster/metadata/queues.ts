@@ -5,7 +5,7 @@ import { QuireError } from "../../base/errors.js";
 import { describeFilter, type Filter, isSameFilter, normalFilter } from "../../base/filters/filter.js";
 import { queueLimits } from "../../base/limits.js";
 import { checkTopicNameAtLevel } from "../../base/names.js";
-import { checkQueueSettings, defaultQueueSettings, type QueueSettings } from "../../base/queues/queue-settings.js";
+import { checkQueueSettings, defaultQueueSettings, hasTenantLimits, type QueueSettings } from "../../base/queues/queue-settings.js";
 import { queueNotFound, topicNotFound } from "../../base/refusals.js";
 import type { ConfigureQueue, DeleteQueue, DeleteSchedule, QueueChange, QueueGroupInfo, QueuesView, ScheduleInfo, SetSchedule } from "../queue-info.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
@@ -146,6 +146,10 @@ export class Queues implements MetadataSection, QueuesView {
       throw new QuireError("INCONSISTENT_GROUP", `queue group ${name} is ${order}, which cannot change; leave the order out, or use a new group`, {
         details: { group: name },
       });
+    }
+    if (known?.amqp !== undefined && hasTenantLimits(settings)) {
+      const message = `queue group ${name} serves an AMQP queue, whose order allows no limits for each tenant; limit the whole group instead`;
+      throw new QuireError("INVALID_SETTING", message, { details: { group: name } });
     }
     checkQueueSettings(settings, topic);
     checkTopicNameAtLevel(settings.deadLetterTopic, sections.featureLevel.level);

@@ -1,12 +1,14 @@
 /** Creates, finds, describes and changes queue groups through any broker. */
 import { type CallContext, countdown } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { ABANDONED_QUEUES_LEVEL, FILTERS_LEVEL, QUEUES_LEVEL } from "../../base/feature-level.js";
+import { ABANDONED_QUEUES_LEVEL, FILTERS_LEVEL, JOB_FEATURES_LEVEL, QUEUES_LEVEL } from "../../base/feature-level.js";
 import { compileFilter } from "../../base/filters/compile-filter.js";
 import { normalFilter } from "../../base/filters/filter.js";
 import type { NodeId } from "../../base/ids.js";
 import { queueLimits } from "../../base/limits.js";
-import { filtersNotEnabled, metadataBehind, queueNotFound, queuesNotEnabled } from "../../base/refusals.js";
+import { hasTenantLimits } from "../../base/queues/queue-settings.js";
+import { TENANT_DEFAULTS } from "../../base/queues/tenant-limits.js";
+import { filtersNotEnabled, jobFeaturesNotEnabled, metadataBehind, queueNotFound, queuesNotEnabled } from "../../base/refusals.js";
 import { sumReports } from "../../broker/queues/queue-report.js";
 import type { QueueReport } from "../../broker/queues/queues-port.js";
 import type { ConfigureQueue, QueueChange, QueueCommand, QueueGroupInfo } from "../../cluster/queue-info.js";
@@ -39,7 +41,7 @@ export async function changeQueues(routing: Routing, command: QueueCommand, cont
  */
 export async function configureQueue(routing: Routing, request: Omit<ConfigureQueue, "kind">, context: CallContext): Promise<QueueGroupInfo> {
   const before = routing.queues.view.groupsOf(request.topic).find(({ name }) => name === request.name);
-  const checked = withAbandonment(routing, withCheckedFilter(routing, request), context);
+  const checked = withAbandonment(routing, withCheckedFilter(routing, withTenantLimits(routing, request)), context);
   const { id, version } = await changeQueues(routing, { kind: "configure-queue", ...checked }, context);
   const group = routing.queues.view.group(id);
   if (group === undefined)
@@ -64,6 +66,14 @@ function withCheckedFilter({ view }: Routing, request: Omit<ConfigureQueue, "kin
   }
   if (filter !== undefined) compileFilter(filter, "settings.filter");
   return { ...request, settings: { ...others, filter: filter ?? {} } };
+}
+
+/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
+function withTenantLimits({ view }: Routing, request: Omit<ConfigureQueue, "kind">): Omit<ConfigureQueue, "kind"> {
+  checkReady(view);
+  if (view.featureLevel >= JOB_FEATURES_LEVEL) return request;
+  if (hasTenantLimits(request.settings)) throw jobFeaturesNotEnabled(view.featureLevel, "limits for each tenant");
+  return { ...request, settings: Object.fromEntries(Object.entries(request.settings).filter(([name]) => !(name in TENANT_DEFAULTS))) };
 }
 
 /** Waits until every partition has the filter of a `QueuesView.version`. @throws QuireError if one has not, although the change is committed */

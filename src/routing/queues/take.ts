@@ -1,7 +1,7 @@
 import type { CallContext } from "../../base/call-context.js";
 import type { NodeId } from "../../base/ids.js";
 import { highestOf, type PrioritySet } from "../../base/queues/priority-share.js";
-import { isLimited } from "../../base/queues/queue-settings.js";
+import { hasTenantLimits, isLimited } from "../../base/queues/queue-settings.js";
 import type { LeaseDelivery } from "../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import { awaitView } from "../await-view.js";
@@ -27,7 +27,7 @@ const FAIR_TURNS = 16;
 /** Leases jobs from the broker with the most urgent ones. Waiting takes nothing, so no job is leased that the caller does not get. */
 export async function take(routing: Routing, group: QueueGroupInfo, request: TakeRequest, context: CallContext): Promise<LeaseDelivery[]> {
   const { clock, random } = routing;
-  const waitMsMin = isLimited(group.settings) ? LIMITED_WAIT_MS_MIN : 0;
+  const waitMsMin = isLimited(group.settings) || hasTenantLimits(group.settings) ? LIMITED_WAIT_MS_MIN : 0;
   const endMs = clock.monotonicMs() + Math.min(Math.max(waitMsMin, request.waitMs), context.remainingMs() * 0.9);
   for (;;) {
     // Throws if the group was deleted meanwhile.

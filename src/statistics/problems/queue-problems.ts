@@ -1,5 +1,6 @@
 import { describeObject } from "../../base/amqp/amqp-refusals.js";
 import { QUEUE_BEHIND_MS } from "../../base/queues/job-states.js";
+import { hasTenantLimits, isLimited } from "../../base/queues/queue-settings.js";
 import { formatDuration, plural } from "../../base/text/format.js";
 import type { QueueProgress } from "../queue-progress.js";
 import type { Findings } from "./findings.js";
@@ -86,8 +87,10 @@ function behind({ info, title, words, waiting, workers, oldestWaitingMs, donePer
   if (oldestWaitingMs < QUEUE_BEHIND_MS || (workers === 0 && donePerSecond === 0)) return undefined;
   const sinceMs = seen.lasting(`queue ${info.id} is behind`, RESUME_MS);
   if (sinceMs === undefined) return undefined;
-  const { concurrencyMax, rateMax } = info.settings;
-  const more = concurrencyMax > 0 || rateMax > 0 ? "raise the limits of the group with `quire queue update`, or start more workers" : "start more workers";
+  const more =
+    isLimited(info.settings) || hasTenantLimits(info.settings)
+      ? "raise the limits of the group with `quire queue update`, or start more workers"
+      : "start more workers";
   return {
     kind: "QUEUE_BEHIND",
     summary: `${title} is behind: ${waits(waiting)}, the oldest for ${formatDuration(oldestWaitingMs)}`,

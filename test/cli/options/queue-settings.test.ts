@@ -9,9 +9,10 @@ type Args = Parameters<typeof queueSettingsFrom>[0];
 const settings = (args: Partial<Args>) => queueSettingsFrom(args as Args);
 
 test("options become the settings that they name, and no others", () => {
-  assert.deepEqual(settings({ "retry-delay-max": "2min", rate: 0, "on-expiry": "dead-letter", strict: "no" }), {
+  assert.deepEqual(settings({ "retry-delay-max": "2min", rate: 0, "tenant-rate-period": "1h", "on-expiry": "dead-letter", strict: "no" }), {
     retries: { delayMsMax: 120_000 },
     limits: { rate: 0 },
+    tenantLimits: { ratePeriodMs: 3_600_000 },
     onExpiry: "deadLetter",
     strict: false,
   });

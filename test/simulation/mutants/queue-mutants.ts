@@ -172,7 +172,7 @@ const inLimits: readonly Mutant[] = [
   ),
   leftTo(
     LIMIT_SCENARIOS,
-    mutant("a noisy tenant is served in its turn", ["broker/queues/dispatch/fair-lane.js", "if (this.#recent.isNoisy(flow))", "if (false)"]),
+    mutant("a noisy tenant is served in its turn", ["broker/queues/dispatch/fair-lane.js", "if (this.#recent.isNoisy(tenant))", "if (false)"]),
   ),
 ];
 

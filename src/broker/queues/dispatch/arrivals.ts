@@ -2,35 +2,35 @@ import { EMPTY, type JobSlots } from "./job-slots.js";
 
 /** No job is sorted while at most this many wait. */
 const SHORT_JOBS_MAX = 256;
-/** The number of jobs with which a flow may pass at a time. Its further jobs are a backlog. */
+/** The number of jobs with which a tenant may pass at a time. Its further jobs are a backlog. */
 const PASSING_JOBS_MAX = 4;
-const FLOWS_MAX = 1_024;
-/** At `FLOWS_MAX`, sorting pauses until this many jobs have left. Most jobs of a topic with very many keys are therefore never counted. */
-const PAUSE_JOBS = 16 * FLOWS_MAX;
+const TENANTS_MAX = 1_024;
+/** At `TENANTS_MAX`, sorting pauses until this many jobs have left. Most jobs of a topic with very many keys are therefore never counted. */
+const PAUSE_JOBS = 16 * TENANTS_MAX;
 const SORTED_AT_ONCE = 2_000;
 
-/** The numbers of a flow's jobs in the two sorted lists. Its passing jobs are older than its backlog. */
-interface FlowCounts {
-  readonly flow: number;
+/** The numbers of a tenant's jobs in the two sorted lists. Its passing jobs are older than its backlog. */
+interface TenantCounts {
+  readonly tenant: number;
   passing: number;
   backlog: number;
 }
 
 /**
- * Keeps jobs in the order of their arrival, except that flows with few jobs pass the backlogs of the others in every second turn. The jobs of one flow keep
- * their order. All backlogs share one list, because turns among them would read the log in as many places as there are flows.
+ * Keeps jobs in the order of their arrival, except that tenants with few jobs pass the backlogs of the others in every second turn. The jobs of one tenant keep
+ * their order. All backlogs share one list, because turns among them would read the log in as many places as there are tenants.
  */
 export class Arrivals {
   readonly #slots: JobSlots;
-  readonly #flows = new Map<number, FlowCounts>();
-  /** The entry of `#flows` that was used last. Jobs without keys and tenants therefore need no lookup. */
-  #last: FlowCounts | undefined;
+  readonly #tenants = new Map<number, TenantCounts>();
+  /** The entry of `#tenants` that was used last. Jobs without keys and tenants therefore need no lookup. */
+  #last: TenantCounts | undefined;
   #passing = EMPTY;
   #backlog = EMPTY;
   /** Newer than the jobs of both other lists. */
   #unsorted = EMPTY;
-  /** The flow of all jobs, while they have the same one. No job is sorted then, because none could pass. */
-  #onlyFlow: number | undefined;
+  /** The tenant of all jobs, while they have the same one. No job is sorted then, because none could pass. */
+  #onlyTenant: number | undefined;
   #pauseJobs = 0;
   #hasPassed = false;
   size = 0;
@@ -39,17 +39,17 @@ export class Arrivals {
     this.#slots = slots;
   }
 
-  /** False if the jobs may belong to several flows. */
-  get hasOneFlow(): boolean {
-    return this.#onlyFlow !== undefined;
+  /** False if the jobs may belong to several tenants. */
+  get hasOneTenant(): boolean {
+    return this.#onlyTenant !== undefined;
   }
 
   push(slot: number): void {
-    const flow = this.#slots.flows[slot] as number;
+    const tenant = this.#slots.tenants[slot] as number;
     if (this.size === 0) {
       this.#pauseJobs = 0;
-      this.#onlyFlow = flow;
-    } else if (this.hasOneFlow && flow !== this.#onlyFlow) this.#endOnlyFlow();
+      this.#onlyTenant = tenant;
+    } else if (this.hasOneTenant && tenant !== this.#onlyTenant) this.#endOnlyTenant();
     this.#unsorted = this.#slots.withLast(this.#unsorted, slot);
     this.size += 1;
     this.sort();
@@ -57,9 +57,9 @@ export class Arrivals {
 
   /** Sorts a bounded number of further jobs into passing ones and backlogs. */
   sort(): void {
-    if (this.size <= SHORT_JOBS_MAX || this.hasOneFlow) return;
+    if (this.size <= SHORT_JOBS_MAX || this.hasOneTenant) return;
     for (let left = SORTED_AT_ONCE; left > 0 && this.#pauseJobs === 0 && this.#unsorted !== EMPTY; left--) {
-      if (this.#flows.size === FLOWS_MAX) this.#pauseJobs = PAUSE_JOBS;
+      if (this.#tenants.size === TENANTS_MAX) this.#pauseJobs = PAUSE_JOBS;
       else this.#place(this.#shiftUnsorted());
     }
   }
@@ -68,7 +68,7 @@ export class Arrivals {
   shift(): number {
     this.size -= 1;
     if (this.#pauseJobs > 0) this.#pauseJobs -= 1;
-    if (this.#flows.size === 0) return this.#shiftUnsorted();
+    if (this.#tenants.size === 0) return this.#shiftUnsorted();
     const slots = this.#slots;
     this.#hasPassed = this.#isPassingNext();
     const slot = slots.first(this.#hasPassed ? this.#passing : this.#backlog);
@@ -81,15 +81,15 @@ export class Arrivals {
       counts.backlog -= 1;
     }
     if (counts.passing + counts.backlog === 0) {
-      this.#flows.delete(counts.flow);
+      this.#tenants.delete(counts.tenant);
       this.#last = undefined;
     }
     return slot;
   }
 
-  /** Sorts the jobs of the only flow in constant time, so that the first job of another flow need not wait for that. */
-  #endOnlyFlow(): void {
-    this.#onlyFlow = undefined;
+  /** Sorts the jobs of the only tenant in constant time, so that the first job of another tenant need not wait for that. */
+  #endOnlyTenant(): void {
+    this.#onlyTenant = undefined;
     if (this.size <= SHORT_JOBS_MAX) return;
     for (let left = PASSING_JOBS_MAX; left > 0; left--) this.#place(this.#shiftUnsorted());
     this.#countsOf(this.#slots.first(this.#unsorted)).backlog = this.size - PASSING_JOBS_MAX;
@@ -119,13 +119,13 @@ export class Arrivals {
     return slot;
   }
 
-  #countsOf(slot: number): FlowCounts {
-    const flow = this.#slots.flows[slot] as number;
-    if (this.#last?.flow === flow) return this.#last;
-    let counts = this.#flows.get(flow);
+  #countsOf(slot: number): TenantCounts {
+    const tenant = this.#slots.tenants[slot] as number;
+    if (this.#last?.tenant === tenant) return this.#last;
+    let counts = this.#tenants.get(tenant);
     if (counts === undefined) {
-      counts = { flow, passing: 0, backlog: 0 };
-      this.#flows.set(flow, counts);
+      counts = { tenant, passing: 0, backlog: 0 };
+      this.#tenants.set(tenant, counts);
     }
     this.#last = counts;
     return counts;

@@ -4,41 +4,41 @@ import { EMPTY, type JobSlots, type SlotList } from "./job-slots.js";
 
 const WINDOW = 256;
 const COUNTERS = 1_024;
-/** The maximum number of jobs that one call parks before it returns a job of a noisy flow after all. */
+/** The maximum number of jobs that one call parks before it returns a job of a noisy tenant after all. */
 const PARKED_AT_ONCE = 2_000;
 /** The number of jobs with a history that may pass the others in a row. */
 const TRIED_TURNS_MAX = 32;
 
-/** Counts the flows of the last 256 jobs. A flow is a tenant or a key. Flows may share a counter, which only makes a quiet one take turns with the noisy ones. */
-export class RecentFlows {
+/** Counts the tenants of the last 256 jobs. A key stands in for a missing tenant. Tenants may share a counter, which only makes a quiet one take turns with the noisy ones. */
+export class RecentTenants {
   readonly #counts = new Uint16Array(COUNTERS);
   readonly #window = new Uint16Array(WINDOW);
   #served = 0;
 
-  /** Whether the flow has had more than a tenth of the recent jobs. */
-  isNoisy(flow: number): boolean {
-    return (this.#counts[counterOf(flow)] as number) > WINDOW / 10;
+  /** Whether the tenant has had more than a tenth of the recent jobs. */
+  isNoisy(tenant: number): boolean {
+    return (this.#counts[counterOf(tenant)] as number) > WINDOW / 10;
   }
 
-  served(flow: number): void {
+  served(tenant: number): void {
     const at = this.#served % WINDOW;
     if (this.#served >= WINDOW) (this.#counts[this.#window[at] as number] as number) -= 1;
-    this.#window[at] = counterOf(flow);
-    (this.#counts[counterOf(flow)] as number) += 1;
+    this.#window[at] = counterOf(tenant);
+    (this.#counts[counterOf(tenant)] as number) += 1;
     this.#served = this.#served + 1 === 2 * WINDOW ? WINDOW : this.#served + 1;
   }
 }
 
 /** Uses the upper bits, because the lower ones have chosen the partition and may be equal for all of its keys. */
-const counterOf = (flow: number): number => flow >>> 22;
+const counterOf = (tenant: number): number => tenant >>> 22;
 
 /**
  * The due jobs of one priority. They leave in their order, which keeps reads sequential, with three exceptions. Jobs with a history come first, with up to
- * half of the turns. Jobs of a noisy flow are parked while other jobs wait. Flows with few jobs pass the backlogs, even if these are too many for one to be noisy.
+ * half of the turns. Jobs of a noisy tenant are parked while other jobs wait. Tenants with few jobs pass the backlogs, even if these are too many for one to be noisy.
  */
 export class FairLane {
   readonly #slots: JobSlots;
-  readonly #recent: RecentFlows;
+  readonly #recent: RecentTenants;
   #tried = EMPTY;
   /** Each job without a history earns the others one turn. Jobs that postpone themselves would otherwise take all turns for ever. */
   #triedTurns = TRIED_TURNS_MAX;
@@ -46,13 +46,13 @@ export class FairLane {
   #next = EMPTY;
   readonly #main: Arrivals;
   readonly #parked = new Map<number, SlotList>();
-  /** The flows with parked jobs, in the order of their turns. */
+  /** The tenants with parked jobs, in the order of their turns. */
   readonly #turns = new Fifo<number>();
-  /** With many parked flows, none of them is noisy. They must leave every second turn to the jobs behind them. */
+  /** With many parked tenants, none of them is noisy. They must leave every second turn to the jobs behind them. */
   #hasServedParked = false;
   size = 0;
 
-  constructor(slots: JobSlots, recent: RecentFlows) {
+  constructor(slots: JobSlots, recent: RecentTenants) {
     this.#slots = slots;
     this.#recent = recent;
     this.#main = new Arrivals(slots);
@@ -94,18 +94,18 @@ export class FairLane {
       return slot;
     }
     const turn = this.#turns.at(0);
-    // Without a second flow, a parked job would be the next one again.
-    if (turn === undefined && this.#main.hasOneFlow) return this.#main.shift();
+    // Without a second tenant, a parked job would be the next one again.
+    if (turn === undefined && this.#main.hasOneTenant) return this.#main.shift();
     const isTurnQuiet = turn !== undefined && !this.#recent.isNoisy(turn);
     this.#hasServedParked = !this.#hasServedParked && isTurnQuiet;
     if (this.#hasServedParked) return this.#takeParked();
     this.#main.sort();
     for (let left = PARKED_AT_ONCE; left > 0 && this.#main.size > 0; left--) {
       const slot = this.#main.shift();
-      const flow = slots.flows[slot] as number;
-      if (this.#recent.isNoisy(flow)) this.#park(flow, slot);
+      const tenant = slots.tenants[slot] as number;
+      if (this.#recent.isNoisy(tenant)) this.#park(tenant, slot);
       else {
-        // A quiet flow keeps its turn. Otherwise, every second one of an even number of flows would never be served.
+        // A quiet tenant keeps its turn. Otherwise, every second one of an even number of tenants would never be served.
         if (!isTurnQuiet && this.#turns.size > 1) this.#turns.push(this.#turns.shift() as number);
         return slot;
       }
@@ -113,18 +113,18 @@ export class FairLane {
     return this.#takeParked();
   }
 
-  #park(flow: number, slot: number): void {
-    const list = this.#parked.get(flow);
-    if (list === undefined) this.#turns.push(flow);
-    this.#parked.set(flow, this.#slots.withLast(list ?? EMPTY, slot));
+  #park(tenant: number, slot: number): void {
+    const list = this.#parked.get(tenant);
+    if (list === undefined) this.#turns.push(tenant);
+    this.#parked.set(tenant, this.#slots.withLast(list ?? EMPTY, slot));
   }
 
   #takeParked(): number {
-    const flow = this.#turns.shift() as number;
-    const list = this.#parked.get(flow) as SlotList;
+    const tenant = this.#turns.shift() as number;
+    const list = this.#parked.get(tenant) as SlotList;
     const slot = this.#slots.first(list);
-    if (this.#slots.withoutFirst(list) === EMPTY) this.#parked.delete(flow);
-    else this.#turns.push(flow);
+    if (this.#slots.withoutFirst(list) === EMPTY) this.#parked.delete(tenant);
+    else this.#turns.push(tenant);
     return slot;
   }
 }

@@ -1,6 +1,6 @@
 import type { PrioritySet } from "../../../base/queues/priority-share.js";
 import { DueHeap } from "./due-heap.js";
-import { FairLane, RecentFlows } from "./fair-lane.js";
+import { FairLane, RecentTenants } from "./fair-lane.js";
 import { FifoLane } from "./fifo-lane.js";
 import { EMPTY, JobSlots } from "./job-slots.js";
 import { KeyOrder, UNKNOWN } from "./key-order.js";
@@ -8,7 +8,7 @@ import { KeyOrder, UNKNOWN } from "./key-order.js";
 /** The look-ahead: the leader reads no further records while it has this many jobs, or this many keys of an ordered group, in memory. */
 const JOBS_MAX = 2_000_000;
 const KEYS_MAX = 200_000;
-/** The flow of jobs with a history. They have turns of their own, and do not count as recent jobs of a flow. */
+/** The tenant of jobs with a history. They have turns of their own, and do not count as recent jobs of a tenant. */
 const TRIED = 0x7fff_ffff;
 
 /**
@@ -24,12 +24,12 @@ export class JobLanes {
   readonly #retries = new DueHeap(this.slots);
   readonly #lanes: (FairLane | FifoLane | undefined)[] = [];
   /** Undefined if the lanes are first in, first out. */
-  readonly #recent: RecentFlows | undefined;
+  readonly #recent: RecentTenants | undefined;
   #priorities: PrioritySet = 0;
   #ready = 0;
 
   constructor(order: "fair" | "fifo" = "fair") {
-    this.#recent = order === "fair" ? new RecentFlows() : undefined;
+    this.#recent = order === "fair" ? new RecentTenants() : undefined;
   }
 
   /** The priorities whose lanes have jobs. */
@@ -69,11 +69,11 @@ export class JobLanes {
   }
 
   /** Adds a job that has not begun. `key` is 0 unless the job must wait for its key. `dueMs` is 0 if the job is due. An extra job takes no `room`. */
-  add(offset: number, priority: number, key: number, flow: number, dueMs: number, isExtra = false, fingerprint = UNKNOWN): void {
-    const slot = this.slots.create(offset, priority, key, flow, isExtra);
+  add(offset: number, priority: number, key: number, tenant: number, dueMs: number, isExtra = false, fingerprint = UNKNOWN): void {
+    const slot = this.slots.create(offset, priority, key, tenant, isExtra);
     if (key !== 0) this.keys.setFingerprint(slot, fingerprint);
     if (dueMs === 0) this.#admit(slot);
-    else (flow === TRIED ? this.#retries : this.#delayed).push(dueMs, slot);
+    else (tenant === TRIED ? this.#retries : this.#delayed).push(dueMs, slot);
   }
 
   /** Adds a job with a history. `key` is 0 if the job still holds its key. */
@@ -83,7 +83,7 @@ export class JobLanes {
 
   /** Whether the slot comes from `addTried`. */
   isTried(slot: number): boolean {
-    return this.slots.flows[slot] === TRIED;
+    return this.slots.tenants[slot] === TRIED;
   }
 
   /** Lets up to `countMax` jobs pass on: retries that are due at `nowMs`, and delayed jobs that are due at `delayedMs`. Returns whether none is left. */
@@ -105,7 +105,7 @@ export class JobLanes {
 
   /** The job is handed out, and keeps its key until `KeyOrder.free`. */
   begin(slot: number): void {
-    if (!this.isTried(slot)) this.#recent?.served(this.slots.flows[slot] as number);
+    if (!this.isTried(slot)) this.#recent?.served(this.slots.tenants[slot] as number);
     this.slots.delete(slot);
   }
 

@@ -12,7 +12,7 @@ const CAPACITY_IDLE_MAX = 4_096;
 export class JobSlots {
   offsets = NO_FLOAT64S;
   /** The hash of the tenant or, without one, of the key. */
-  flows = NO_INT32S;
+  tenants = NO_INT32S;
   /** The key that the job must free if it does not run. 0 if the group is not ordered, or if the job holds its key already. */
   keys = NO_INT32S;
   priorities = NO_UINT8S;
@@ -32,7 +32,7 @@ export class JobSlots {
     return this.#extras;
   }
 
-  create(offset: number, priority: number, key: number, flow: number, isExtra = false): number {
+  create(offset: number, priority: number, key: number, tenant: number, isExtra = false): number {
     let slot = this.#free;
     if (slot !== EMPTY) this.#free = this.#nexts[slot] as number;
     else {
@@ -42,7 +42,7 @@ export class JobSlots {
     this.offsets[slot] = offset;
     this.priorities[slot] = priority;
     this.keys[slot] = key;
-    this.flows[slot] = flow;
+    this.tenants[slot] = tenant;
     this.#isExtra[slot] = Number(isExtra);
     this.#extras += Number(isExtra);
     this.#size += 1;
@@ -102,7 +102,7 @@ export class JobSlots {
 
   #resize(capacity: number): void {
     this.offsets = filled(new Float64Array(capacity), this.offsets);
-    this.flows = filled(new Int32Array(capacity), this.flows);
+    this.tenants = filled(new Int32Array(capacity), this.tenants);
     this.keys = filled(new Int32Array(capacity), this.keys);
     this.priorities = filled(new Uint8Array(capacity), this.priorities);
     this.#isExtra = filled(new Uint8Array(capacity), this.#isExtra);

@@ -7,32 +7,32 @@ import { JobSlots } from "../../../../src/broker/queues/dispatch/job-slots.js";
 function createArrivals() {
   const slots = new JobSlots();
   const arrivals = new Arrivals(slots);
-  const push = (offset: number, flow: number): void => arrivals.push(slots.create(offset, 0, 0, flow));
-  const shift = (): { offset: number; flow: number } => {
+  const push = (offset: number, tenant: number): void => arrivals.push(slots.create(offset, 0, 0, tenant));
+  const shift = (): { offset: number; tenant: number } => {
     arrivals.sort();
     const slot = arrivals.shift();
-    const job = { offset: slots.offsets[slot] as number, flow: slots.flows[slot] as number };
+    const job = { offset: slots.offsets[slot] as number, tenant: slots.tenants[slot] as number };
     slots.delete(slot);
     return job;
   };
   return { arrivals, push, shift };
 }
 
-test("every job leaves once, and in the order of its flow", () => {
-  const rounds = fc.array(fc.record({ flows: fc.constantFrom(1, 7, 300, 5_000), added: fc.nat(3_000), taken: fc.nat(3_000) }));
+test("every job leaves once, and in the order of its tenant", () => {
+  const rounds = fc.array(fc.record({ tenants: fc.constantFrom(1, 7, 300, 5_000), added: fc.nat(3_000), taken: fc.nat(3_000) }));
   fc.assert(
     fc.property(rounds, (given) => {
       const { arrivals, push, shift } = createArrivals();
       const waiting = Array.from({ length: 5_000 }, (): number[] => []);
       let next = 0;
-      for (const { flows, added, taken } of [...given, { flows: 1, added: 0, taken: Number.POSITIVE_INFINITY }]) {
+      for (const { tenants, added, taken } of [...given, { tenants: 1, added: 0, taken: Number.POSITIVE_INFINITY }]) {
         for (const end = next + added; next < end; next++) {
-          push(next, next % flows);
-          waiting[next % flows]?.push(next);
+          push(next, next % tenants);
+          waiting[next % tenants]?.push(next);
         }
         for (let left = Math.min(taken, arrivals.size); left > 0; left--) {
-          const { offset, flow } = shift();
-          assert.equal(offset, waiting[flow]?.shift());
+          const { offset, tenant } = shift();
+          assert.equal(offset, waiting[tenant]?.shift());
         }
       }
       assert.deepEqual(waiting.flat(), []);
@@ -58,7 +58,7 @@ test("backlogs keep every second turn while single jobs arrive without end", () 
   assert.ok(ofBacklogs >= 500 && ofBacklogs < 600, `${ofBacklogs} of 1,000`);
 });
 
-test("a single job passes the backlog of the only flow, however long that is", () => {
+test("a single job passes the backlog of the only tenant, however long that is", () => {
   const { push, shift } = createArrivals();
   for (let offset = 0; offset < 100_000; offset++) push(offset, 1);
   assert.equal(shift().offset, 0);

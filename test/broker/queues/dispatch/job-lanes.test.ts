@@ -5,7 +5,7 @@ import { murmur2 } from "../../../../src/base/algorithms/murmur2.js";
 import { highestOf, PriorityShare } from "../../../../src/base/queues/priority-share.js";
 import { JobLanes } from "../../../../src/broker/queues/dispatch/job-lanes.js";
 
-const flow = (name: string): number => murmur2(Buffer.from(name));
+const hashOf = (name: string): number => murmur2(Buffer.from(name));
 
 /** Begins up to `count` jobs, the highest priority first, and returns their offsets. */
 function begin(lanes: JobLanes, count = Number.POSITIVE_INFINITY): number[] {
@@ -40,25 +40,25 @@ test("jobs leave in the order of their due times, and of their offsets within on
 test("a key with a million jobs does not hold up one with a single job", () => {
   const lanes = new JobLanes();
   for (let offset = 0; offset < 1_000_000; offset++) lanes.add(offset, 0, 0, 7, 0);
-  lanes.add(1_000_000, 0, 0, flow("single"), 0);
+  lanes.add(1_000_000, 0, 0, hashOf("single"), 0);
   assert.ok(begin(lanes, 1_000).includes(1_000_000));
 });
 
 test("the backlogs of twenty keys do not hold up a key with a single job", () => {
   const lanes = new JobLanes();
-  for (let offset = 0; offset <= 100_000; offset++) lanes.add(offset, 0, 0, flow(`key-${Math.floor(offset / 5_000)}`), 0);
+  for (let offset = 0; offset <= 100_000; offset++) lanes.add(offset, 0, 0, hashOf(`key-${Math.floor(offset / 5_000)}`), 0);
   assert.ok(begin(lanes, 2_000).includes(100_000));
 });
 
 for (const tenants of [10, 50, 300, 1_000]) {
   test(`single jobs pass the evenly mixed backlogs of ${tenants} tenants`, () => {
     const lanes = new JobLanes();
-    const flows = Array.from({ length: tenants }, (_, tenant) => flow(`tenant-${tenant}`));
-    for (let offset = 0; offset < 100_000; offset++) lanes.add(offset, 0, 0, flows[offset % tenants] as number, 0);
-    lanes.add(100_000, 0, 0, flow("single-0"), 0);
+    const hashes = Array.from({ length: tenants }, (_, tenant) => hashOf(`tenant-${tenant}`));
+    for (let offset = 0; offset < 100_000; offset++) lanes.add(offset, 0, 0, hashes[offset % tenants] as number, 0);
+    lanes.add(100_000, 0, 0, hashOf("single-0"), 0);
     assert.ok(begin(lanes, 8 * tenants).includes(100_000));
     for (let offset = 100_001; offset < 104_000; offset++) {
-      lanes.add(offset, 0, 0, flow(`single-${offset % 2_000}`), 0);
+      lanes.add(offset, 0, 0, hashOf(`single-${offset % 2_000}`), 0);
       assert.ok(begin(lanes, 4).includes(offset), `job ${offset}`);
     }
   });
@@ -66,22 +66,22 @@ for (const tenants of [10, 50, 300, 1_000]) {
 
 test("a single job passes mixed backlogs that follow a burst of many keys", () => {
   const lanes = new JobLanes();
-  for (let offset = 0; offset < 100_000; offset++) lanes.add(offset, 0, 0, flow(`key-${offset < 5_000 ? offset : offset % 50}`), 0);
-  lanes.add(100_000, 0, 0, flow("single"), 0);
+  for (let offset = 0; offset < 100_000; offset++) lanes.add(offset, 0, 0, hashOf(`key-${offset < 5_000 ? offset : offset % 50}`), 0);
+  lanes.add(100_000, 0, 0, hashOf("single"), 0);
   assert.ok(begin(lanes, 17_000).includes(100_000));
 });
 
 test("each of twenty backlogs gets its turns while many single jobs wait", () => {
   const lanes = new JobLanes();
-  for (let offset = 0; offset < 40_000; offset++) lanes.add(offset, 0, 0, flow(`key-${offset < 20_000 ? Math.floor(offset / 1_000) : offset}`), 0);
+  for (let offset = 0; offset < 40_000; offset++) lanes.add(offset, 0, 0, hashOf(`key-${offset < 20_000 ? Math.floor(offset / 1_000) : offset}`), 0);
   begin(lanes, 2_000);
   const ofBacklogs = begin(lanes, 5_000).filter((offset) => offset < 20_000);
   assert.equal(new Set(ofBacklogs.map((offset) => Math.floor(offset / 1_000))).size, 20);
 });
 
-test("a noisy flow keeps about a tenth of the jobs while many others wait", () => {
+test("a noisy tenant keeps about a tenth of the jobs while many others wait", () => {
   const lanes = new JobLanes();
-  for (let offset = 0; offset < 20_000; offset++) lanes.add(offset, 0, 0, flow(offset < 10_000 ? "noisy" : `quiet-${offset}`), 0);
+  for (let offset = 0; offset < 20_000; offset++) lanes.add(offset, 0, 0, hashOf(offset < 10_000 ? "noisy" : `quiet-${offset}`), 0);
   const noisy = begin(lanes, 5_000).filter((offset) => offset < 10_000).length;
   assert.ok(noisy > 450 && noisy < 600, `${noisy} of 5,000`);
 });
@@ -154,7 +154,7 @@ test("retries make no tenant noisy", () => {
   const lanes = new JobLanes();
   for (let offset = 0; offset < 100; offset++) lanes.addTried(offset, 0, 0, 0);
   begin(lanes);
-  // This flow would share its counter with the retries.
+  // This tenant would share its counter with the retries.
   lanes.add(100, 0, 0, 0x7fff_0000, 0);
   lanes.add(101, 0, 0, 1, 0);
   assert.deepEqual(begin(lanes), [100, 101]);
