@@ -150,6 +150,7 @@ export const REASONS = {
   TOKEN_NOT_FOUND: row("NOT_FOUND", "never", "user id"),
   USER_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "user"),
   TOPIC_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "topic topicId partitions replicas writeQuorum readQuorum asRequested"),
+  JOB_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "topic partition jobId sequences"),
   SUBSCRIPTION_ALREADY_EXISTS: row("ALREADY_EXISTS", "never", "subscriptionId"),
   SUBSCRIPTION_NOT_FOUND: row("NOT_FOUND", "never", "subscriptionId"),
   // The request is invalid.

@@ -151,3 +151,20 @@ export const queueNotFound = (topic: string, group: string): QuireError =>
   new QuireError("GROUP_NOT_FOUND", `topic ${topic} has no queue group ${group}; a worker creates it, and "quire queue list" shows the existing ones`, {
     details: { topic, group },
   });
+
+/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
+export function checkJobFeaturesEnabled(view: { readonly featureLevel: number; readonly ready: boolean; readonly self: NodeId }, what?: string): void {
+  if (view.featureLevel < JOB_FEATURES_LEVEL) throw view.ready ? jobFeaturesNotEnabled(view.featureLevel, what) : metadataNotRead(view.self);
+}
+
+/** @param sequences those of the refused records */
+export const jobAlreadyExists = (
+  { topic, partition }: { readonly topic: string; readonly partition: number },
+  jobId: string,
+  sequences: readonly number[],
+): QuireError =>
+  new QuireError(
+    "JOB_ALREADY_EXISTS",
+    `the flow was not created, because the job id ${JSON.stringify(jobId)} is taken in ${topic}/${partition}; use another id, or wait until it is free`,
+    { details: { topic, partition, jobId, sequences: sequences.join(",") } },
+  );

@@ -1,9 +1,9 @@
 import { partitionOfKey } from "../base/algorithms/murmur2.js";
 import type { CallContext } from "../base/call-context.js";
 import { QUEUES_LEVEL } from "../base/feature-level.js";
-import type { BatchJob, JobOptions } from "../base/queues/job-options.js";
+import { type BatchJob, hasJobFeatures, type JobOptions } from "../base/queues/job-options.js";
 import type { AcksName } from "../base/records/record-batch.js";
-import { metadataNotRead, queuesNotEnabled } from "../base/refusals.js";
+import { checkJobFeaturesEnabled, metadataNotRead, queuesNotEnabled } from "../base/refusals.js";
 import type { OfferedBatch, ProduceResult } from "../broker/data-plane-port.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { RemoteBroker } from "./remote-broker.js";
@@ -96,6 +96,7 @@ export async function append(routing: Routing, request: PartitionAppend, context
   const hasJobs = records.some(({ job }) => job != null);
   // A leader with an older release would ignore the options.
   if (hasJobs && view.featureLevel < QUEUES_LEVEL) throw view.ready ? queuesNotEnabled(view.featureLevel) : metadataNotRead(view.self);
+  if (hasJobs && records.some(({ job }) => job != null && hasJobFeatures(job))) checkJobFeaturesEnabled(view);
   // A leader with an older release would make the records visible immediately.
   if (isTransactional === true) transactions.checkEnabled();
   const jobs = hasJobs ? jobsOf(records) : undefined;

@@ -136,6 +136,7 @@ export type QueueService = {
   readonly DrainQueue: UnaryMethod<queue.DrainQueueRequest, queue.DrainQueueResponse>;
   readonly ListJobs: UnaryMethod<queue.ListJobsRequest, queue.ListJobsResponse>;
   readonly CancelJob: UnaryMethod<queue.CancelJobRequest, queue.CancelJobResponse>;
+  readonly RescheduleJob: UnaryMethod<queue.RescheduleJobRequest, queue.RescheduleJobResponse>;
   readonly ResolveDeadLetters: UnaryMethod<queue.ResolveDeadLettersRequest, queue.ResolveDeadLettersResponse>;
   readonly SetSchedule: UnaryMethod<queue.SetScheduleRequest, queue.SetScheduleResponse>;
   readonly ListSchedules: UnaryMethod<queue.ListSchedulesRequest, queue.ListSchedulesResponse>;

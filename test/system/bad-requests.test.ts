@@ -82,6 +82,7 @@ const requests: Readonly<Record<string, object>> = {
   "QueueService.ListQueues": { ...queue, page_size: 10, page_token: "" },
   "QueueService.ListJobs": { ...queue, state: 1, page_size: 10, page_token: "" },
   "QueueService.CancelJob": { ...queue, place: { partition: 0, offset: 0 } },
+  "QueueService.RescheduleJob": { ...queue, place: { partition: 0, offset: 0 } },
   "QueueService.ResolveDeadLetters": { ...queue, all: true, page_token: "" },
   "QueueService.DrainQueue": queue,
   "QueueService.DeleteQueue": { ...queue, group: "none" },

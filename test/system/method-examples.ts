@@ -68,6 +68,7 @@ const dataExamples = (namedId: number): Example[] => [
   ["QueueService.DrainQueue", queue, onQueue("delete")],
   ["QueueService.ListJobs", queue, ["describe group mailer", "read topic shop"]],
   ["QueueService.CancelJob", { ...queue, jobId: "j" }, onQueue("alter")],
+  ["QueueService.RescheduleJob", { ...queue, jobId: "j" }, onQueue("alter")],
   ["QueueService.ResolveDeadLetters", { ...queue, all: true }, onQueue("alter")],
   ["QueueService.SetSchedule", { schedule: { topic, name: "daily", everyMs: 86_400_000, value: Buffer.from("a record") } }, ["write topic shop"]],
   ["QueueService.ListSchedules", {}, []],

@@ -213,7 +213,7 @@ test("invalid requests are refused with their reasons, and write nothing that co
     ["TransactionService.Transact", { topics: [good, { ...good, topic: "missing" }] }, "TOPIC_NOT_FOUND"],
     ["TransactionService.Transact", { topics: [good, { ...good, partition: 9 }] }, "PARTITION_NOT_FOUND"],
     ["TransactionService.Transact", { topics: [{ ...good, topic: "$transactions" }] }, "INVALID_NAME"],
-    ["TransactionService.Transact", { topics: [{ topic: "refused", records: [{ job: { jobId: "a" } }] }] }, "INVALID_FIELD"],
+    ["TransactionService.Transact", { topics: [{ topic: "refused", records: [{ job: { idMode: 1 } }] }] }, "INVALID_FIELD"],
     ["TransactionService.Transact", { topics: [good], progress: { offsets: [{ group: "g", topic: "refused", offset: 99 }] } }, "OFFSET_OUT_OF_RANGE"],
     ["TransactionService.RegisterProducer", { timeoutMs: 1 }, "INVALID_FIELD"],
     ["TransactionService.EndTransaction", { producerId, commit: true }, "INVALID_FIELD"],

@@ -33,6 +33,9 @@ export interface JobOptions {
 export const hasJobFeatures = ({ idMode, failuresMax, retryDelayMsMin, retryDelayMsMax, flow }: JobOptions): boolean =>
   Boolean(idMode || failuresMax || retryDelayMsMin || retryDelayMsMax || flow);
 
+/** How far the clock of a client may be ahead when a broker checks a due time. */
+export const CLOCK_TOLERANCE_MS = 3_600_000;
+
 const FEATURE_NUMBERS_BYTES = 24;
 
 /** Returns an upper bound for the size of the options that need `JOB_FEATURES_LEVEL`. */

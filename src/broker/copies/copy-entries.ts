@@ -79,7 +79,8 @@ function checkedHeader(batch: CopiedBatch, batchBytesMax: number): RecordBatchHe
 /** Checks the options of jobs and encodes them again, because a replica stops if it cannot apply them. The id of a schedule is left out like that of a producer. */
 function recordIndexOf(request: CopyWrite, batch: CopiedBatch, replica: Replica): RecordIndex | undefined {
   if (batch.jobs.length === 0) return undefined;
-  const given = checkedJobs(batch);
+  // The groups of a copy have other ids and are at other points. They learn of skipped unique jobs from the progress of their source.
+  const given = checkedJobs(batch).map((job) => (job.idMode ? { ...job, skippedBy: undefined, rivals: undefined } : job));
   if (given.length === 0) return undefined;
   const state = findState(replica, QueueState);
   if ((state?.marks.offsets.size ?? 0) >= queueLimits.marksPerPartition && given.some(({ dueMs }) => dueMs !== 0)) {
@@ -92,8 +93,9 @@ function recordIndexOf(request: CopyWrite, batch: CopiedBatch, replica: Replica)
 }
 
 function checkedJobs({ jobs: bytes, recordCount, baseOffset }: CopiedBatch): readonly IndexedJob[] {
-  const isValid = ({ position, priority, dueMs, expiresMs, uniqueUntilMs, jobId }: IndexedJob): boolean =>
+  const isValid = ({ position, priority, dueMs, expiresMs, uniqueUntilMs, jobId, replaces = [] }: IndexedJob): boolean =>
     position < recordCount &&
+    replaces.every((earlier) => earlier < baseOffset + position) &&
     priority <= queueLimits.priority &&
     Math.max(dueMs, expiresMs) <= limits.timestampMsMax &&
     uniqueUntilMs <= UNIQUE_UNTIL_MS_MAX &&

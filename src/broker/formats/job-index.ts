@@ -32,6 +32,12 @@ export interface IndexedJob {
   /** 0 stands for the setting of the group. */
   readonly retries?: { readonly failuresMax: number; readonly retryDelayMsMin: number; readonly retryDelayMsMax: number } | undefined;
   readonly flow?: FlowLink | undefined;
+  /** The offsets of the earlier jobs that this one replaces. */
+  readonly replaces?: readonly number[] | undefined;
+  /** The ids of the groups that skip this unique job, while others run it. */
+  readonly skippedBy?: readonly number[] | undefined;
+  /** The offsets of earlier records with this unique id that a filter had not examined. Its group skips this job if one of them is an unfinished job. */
+  readonly rivals?: readonly number[] | undefined;
 }
 
 /** One of the times at which a schedule appends a record. */
@@ -50,6 +56,12 @@ export interface JobIndex {
 const VERSION = 1;
 const PRIORITY = 15;
 const Flag = { due: 16, key: 32, jobId: 64, expires: 128, tenant: 256, duplicate: 512, unique: 1_024, replace: 2_048, retries: 4_096, flow: 8_192 } as const;
+/** The fields that are lists of numbers, with their flags. */
+const LISTS = [
+  ["replaces", 16_384],
+  ["skippedBy", 32_768],
+  ["rivals", 65_536],
+] as const;
 
 export function encodeJobIndex({ occurrence, jobs }: JobIndex): Buffer {
   const writer = new ByteWriter();
@@ -65,7 +77,7 @@ function writeJob(writer: ByteWriter, job: IndexedJob): void {
   const times = (dueMs === 0 ? 0 : Flag.due) | (expiresMs === 0 ? 0 : Flag.expires);
   const names = (key === 0 ? 0 : Flag.key) | (tenant === 0 ? 0 : Flag.tenant) | (jobId === "" ? 0 : Flag.jobId);
   writer.number(position);
-  writer.number(priority | times | names | (isDuplicate ? Flag.duplicate : 0) | featureFlags(job));
+  writer.number(priority | times | names | (isDuplicate ? Flag.duplicate : 0) | featureFlags(job) | listFlags(job));
   if (dueMs !== 0) writer.number(dueMs);
   if (expiresMs !== 0) writer.number(expiresMs);
   if (key !== 0) writer.hash(key);
@@ -74,7 +86,20 @@ function writeJob(writer: ByteWriter, job: IndexedJob): void {
     writer.text(jobId);
     writer.number(uniqueUntilMs);
   }
+  if (job.idMode) for (const [name] of LISTS) writeList(writer, job[name]);
   writeFeatures(writer, job);
+}
+
+const listFlags = (job: IndexedJob): number => (job.idMode ? LISTS.reduce((flags, [name, flag]) => (job[name] ? flags | flag : flags), 0) : 0);
+
+function writeList(writer: ByteWriter, list: readonly number[] | undefined): void {
+  if (list !== undefined) for (const value of [list.length, ...list]) writer.number(value);
+}
+
+function readList(reader: ByteReader): number[] {
+  const list: number[] = [];
+  for (let left = reader.number(); left > 0; left--) list.push(reader.number());
+  return list;
 }
 
 const featureFlags = ({ idMode, retries, flow }: IndexedJob): number =>
@@ -115,6 +140,7 @@ function readJob(reader: ByteReader): IndexedJob {
     isDuplicate: (flags & Flag.duplicate) !== 0,
   };
   if (flags & (Flag.unique | Flag.replace)) job.idMode = flags & Flag.unique ? IdMode.unique : IdMode.replace;
+  if (job.idMode) for (const [name, flag] of LISTS) if (flags & flag) job[name] = readList(reader);
   if (flags & Flag.retries) job.retries = { failuresMax: reader.number(), retryDelayMsMin: reader.number(), retryDelayMsMax: reader.number() };
   if (flags & Flag.flow) job.flow = readLink(reader);
   return job;

@@ -3,6 +3,7 @@ import type { Dispatcher } from "./dispatch/dispatcher.js";
 import type { JobBatch } from "./leader/job-batch.js";
 import type { JobState, ListedJob } from "./queues-port.js";
 import { readPage } from "./state/marks.js";
+import { isOnlyRescheduled } from "./state/tried-jobs.js";
 
 /** The number of bytes of a key or value that a list shows. */
 const PREVIEW_BYTES = 256;
@@ -29,8 +30,9 @@ async function offsetsOf(dispatcher: Dispatcher, listed: JobState, from: number,
   const nowMs = partition.services.nowMs();
   if (listed === "running") return state.leased.list(from, countMax);
   const offsets = listed === "dead" ? state.dead.offsets.list(from, countMax) : [];
-  for (const [offset, { deadReason, dueMs }] of state.tried.all) {
-    const found = deadReason !== undefined ? "dead" : dueMs > nowMs ? "retrying" : "waiting";
+  for (const [offset, job] of state.tried.all) {
+    const { deadReason, dueMs } = job;
+    const found = deadReason !== undefined ? "dead" : dueMs > nowMs ? (isOnlyRescheduled(job) ? "delayed" : "retrying") : "waiting";
     if (found === listed && offset >= from && !state.leased.has(offset)) offsets.push(offset);
   }
   if (listed === "waiting" || listed === "delayed") offsets.push(...(await markedOffsets(dispatcher, listed === "delayed", from, countMax)));

@@ -1,11 +1,14 @@
 /** Answers the requests of operators and of polling workers for one partition of a group. */
+
 import { unreachable } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import { answerAmqp } from "./consumers/amqp-requests.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
+import { currentJob } from "./ids/current-job.js";
 import { listJobs } from "./list-jobs.js";
 import type { PartitionAnswer, PartitionRequest, PartitionRequests } from "./queues-port.js";
+import { rescheduleJob } from "./reschedule-job.js";
 
 export async function answerRequest(dispatcher: Dispatcher, request: PartitionRequest): Promise<PartitionAnswer<keyof PartitionRequests>> {
   switch (request.kind) {
@@ -20,6 +23,8 @@ export async function answerRequest(dispatcher: Dispatcher, request: PartitionRe
       return await listJobs(dispatcher, request.state, request.from, request.countMax);
     case "cancel":
       return await cancel(dispatcher, request);
+    case "reschedule":
+      return await rescheduleJob(dispatcher, request);
     case "drain":
       return (await dispatcher.partition.writer.write({ kind: "drain", group: request.group })).count;
     case "resolve":
@@ -42,7 +47,7 @@ const formerFilter = ({ group, partition: { topic, partition } }: Dispatcher): Q
   });
 
 async function cancel({ partition, state, group }: Dispatcher, request: PartitionRequest<"cancel">): Promise<PartitionAnswer<"cancel">> {
-  const offset = request.offset ?? partition.state.jobIds.find(request.jobId ?? "")?.offset;
+  const offset = request.offset ?? currentJob(partition, state, request.jobId ?? "");
   if (offset === undefined) return null;
   return await new Promise((resolve, reject) => {
     partition.writer.add({ kind: "cancel", group: request.group, offsets: [offset] }, (result) => {

@@ -165,6 +165,8 @@ export interface PartitionRequests extends AmqpRequests {
   settle(request: Omit<Settlement, "partition">): Verdict;
   list(request: { readonly state: JobState; readonly from: number; readonly countMax: number }): readonly ListedJob[];
   cancel(request: { readonly offset?: number; readonly jobId?: string }): { readonly offset: number; readonly wasRunning: boolean } | null;
+  /** Answers whether the job was waiting. */
+  reschedule(request: { readonly offset?: number; readonly jobId?: string; readonly delayMs: number; readonly deliverAtMs: number }): boolean;
   drain(request: object): number;
   /** Retries or discards the given dead letters, or the first `queueLimits.jobsAtOnce` ones from the offset `from` on. */
   resolve(request: { readonly action: "retry" | "discard"; readonly offsets?: readonly number[]; readonly from?: number }): {

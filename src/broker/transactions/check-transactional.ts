@@ -2,11 +2,9 @@ import { QuireError } from "../../base/errors.js";
 import type { ProduceRequest } from "../data-plane-port.js";
 
 /** Checks the rules for a batch of a transaction. @throws QuireError INVALID_FIELD */
-export function checkTransactional({ batch, acks, jobs }: ProduceRequest): void {
+export function checkTransactional({ batch, acks }: ProduceRequest): void {
   if (batch.producerId === 0) refuse("producer_id", "is missing in a transaction; set it to the id from RegisterProducer");
   if (acks !== "quorum") refuse("acks", `is "${acks}" in a transaction; do not set it, because a commit needs every batch on W replicas`);
-  // A record that is skipped as the duplicate of an uncommitted one would be lost if that one is aborted.
-  if (jobs?.some(({ options }) => options?.jobId)) refuse("job_id", "is set in a transaction; send this record outside of it, or without the id");
 }
 
 function refuse(field: string, description: string): never {

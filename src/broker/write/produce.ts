@@ -156,7 +156,10 @@ const withParticipant =
     done(
       outcome instanceof Error
         ? outcome
-        : { baseOffset: outcome.baseOffset, term: outcome.term, replicasOnDisk: outcome.replicasOnDisk, participant: replicaSetId },
+        : withDuplicates(
+            { baseOffset: outcome.baseOffset, term: outcome.term, replicasOnDisk: outcome.replicasOnDisk, participant: replicaSetId },
+            outcome.duplicates,
+          ),
     );
 
 /** The answer for acks=none. */
@@ -195,7 +198,7 @@ function admit(options: ProduceOptions, request: ProduceRequest, transaction: Ad
   if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined, reservation: undefined, merger, mayWait };
   if (compactionOf(topic.settings) !== undefined) checkCompacted(options, request);
   checkPriority(options, request);
-  const indexed = request.jobs && intake?.index(request.batch, request.jobs);
+  const indexed = request.jobs && intake?.index(request.batch, request.jobs, undefined, request.isTransactional);
   checkRoom(options, request, bytes, replica);
   return { replica, batch, sequences, admission, intake, indexed, reservation: options.queues.reserve(request), merger, mayWait };
 }
@@ -330,9 +333,9 @@ class PendingProduce implements Expiring {
       if (isWaiting) this.placedIn = merger.term;
       if (begun !== undefined) begun.mayBeFollowed = isWaiting;
     };
-    const placed = ({ term, baseOffset }: Placed): void => {
+    const placed = ({ term }: Placed): void => {
       this.placedIn = term;
-      indexed?.placed(baseOffset);
+      indexed?.placed();
       if (begun !== undefined) begun.mayBeFollowed = true;
       if (acks === "none") this.#answer(unconfirmed(term));
     };

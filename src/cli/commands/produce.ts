@@ -12,6 +12,7 @@ import { LineSender } from "../lines/line-sender.js";
 import type { LineFormat } from "../lines/parse-line.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { durationWithin, priorityOf, priorityOption } from "../options/job-options.js";
+import { sendJobOptions, sendJobOptionsOf } from "../options/send-job-options.js";
 import { compressionOption, jsonOption, topicArgument } from "../options/shared-options.js";
 import { ifGiven } from "../options/topic-settings.js";
 import { plural, printJson, printMessage } from "../output/print.js";
@@ -53,6 +54,7 @@ export const produceCommand = command({
     partition: { type: "number", requiresArg: true, describe: "Send all records to this partition. Default: the key decides" },
     ...priorityOption,
     delay: { type: "string", requiresArg: true, describe: "Queue groups run the records after this time, such as 10min. Other readers get them at once" },
+    ...sendJobOptions,
     compression: compressionOption,
     producer: { type: "string", requiresArg: true, describe: "Name of this producer. A running producer with the same name is fenced: it can no longer send" },
     ...jsonOption,
@@ -74,6 +76,7 @@ export const produceCommand = command({
       ...ifGiven("partition", args.partition),
       ...ifGiven("priority", priorityOf(args.priority)),
       ...ifGiven("delayMs", durationWithin("delay", args.delay, { min: 0, max: queueLimits.delayMs })),
+      ...sendJobOptionsOf(args),
     };
     const source = openSource(args.file);
     const interrupted = interruption();

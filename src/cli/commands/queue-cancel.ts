@@ -1,11 +1,9 @@
-import { QuireError } from "../../base/errors.js";
 import { printable } from "../../base/text/fit-text.js";
-import type { JobPlace } from "../../client/index.js";
 import { formatPlace } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { connectionOptions } from "../options/connection.js";
-import { parsePlace } from "../options/job-options.js";
+import { jobOf, whichJobOptions } from "../options/job-options.js";
 import { jsonOption, yesOption } from "../options/shared-options.js";
 import { print, printJson, printMessage } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
@@ -16,8 +14,7 @@ export const queueCancelCommand = command({
   summary: "Cancel a waiting, delayed, running or retrying job",
   positionals: queueArgument,
   options: {
-    id: { type: "string", requiresArg: true, conflicts: "job", describe: "The job id that the producer has given" },
-    job: { type: "string", requiresArg: true, describe: "The partition and offset of the job, such as 3:1200" },
+    ...whichJobOptions,
     ...queueTopicOption,
     ...yesOption,
     ...jsonOption,
@@ -41,10 +38,3 @@ export const queueCancelCommand = command({
     });
   },
 });
-
-/** @throws QuireError INVALID_FIELD */
-function jobOf({ id, job }: { readonly id: string | undefined; readonly job: string | undefined }): string | JobPlace {
-  if (job !== undefined) return parsePlace(job);
-  if (id !== undefined && id !== "") return id;
-  throw new QuireError("INVALID_FIELD", "no job is named; give --id JOB_ID or --job PARTITION:OFFSET");
-}

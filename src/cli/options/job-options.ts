@@ -45,3 +45,15 @@ export function parsePlace(text: string): JobPlace {
   if (partition !== undefined) return { partition: Number(partition), offset: Number(offset) };
   throw new QuireError("INVALID_FIELD", `--job ${text} is not a partition and an offset, such as 3:1200; quire queue jobs shows them in the column JOB`);
 }
+
+export const whichJobOptions = {
+  id: { type: "string", requiresArg: true, conflicts: "job", describe: "The job id that the producer has given" },
+  job: { type: "string", requiresArg: true, describe: "The partition and offset of the job, such as 3:1200" },
+} as const;
+
+/** @throws QuireError INVALID_FIELD */
+export function jobOf({ id, job }: { readonly id: string | undefined; readonly job: string | undefined }): string | JobPlace {
+  if (job !== undefined) return parsePlace(job);
+  if (id !== undefined && id !== "") return id;
+  throw new QuireError("INVALID_FIELD", "no job is named; give --id JOB_ID or --job PARTITION:OFFSET");
+}

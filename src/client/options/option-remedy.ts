@@ -2,15 +2,18 @@
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
 
 const SCHEMA = "it is an option of the topic: pass it to quire.topic(name, { schema, onInvalid })";
-const RETRIES = "retries are a setting of the queue group: pass retries: { attempts, delayMsMin } to work";
 
 /** Each row has a method or an object of options, the wrong names, and their remedy. */
 const REMEDIES: readonly (readonly [what: string, names: readonly string[], remedy: string])[] = [
-  ["send", ["attempts", "backoff", "retries"], RETRIES],
+  ["send", ["attempts", "backoff"], "use retries: { attempts, delayMsMin }"],
   ["send", ["repeat"], "use the method schedule for repeating jobs"],
   ["send", ["removeOnComplete", "removeOnFail"], "leave it out, because the retention of the topic deletes finished jobs"],
-  ["send", ["id", "deduplication"], "use jobId"],
-  ["sendAll", ["priority", "delayMs", "deliverAt", "expiresAt", "jobId", "deduplicateMs", "tenant"], "return it from the option job: (value) => ({ … })"],
+  ["send", ["id", "deduplication"], "use jobId, alone or with unique, replace or debounceMs"],
+  [
+    "sendAll",
+    ["priority", "delayMs", "deliverAt", "expiresAt", "jobId", "deduplicateMs", "tenant", "unique", "replace", "debounceMs", "retries"],
+    "return it from the option job: (value) => ({ … })",
+  ],
   ["work", ["attempts", "backoff"], "use retries: { attempts, delayMsMin }"],
   ["work", ["limiter"], "use limits: { rate, ratePeriodMs }"],
   ["work", ["lockDuration"], "use leaseMs"],

@@ -127,7 +127,8 @@ export class OutgoingBatch implements QueuedBatch {
     if (record.timestampMs > this.#maxTimestampMs) this.#maxTimestampMs = record.timestampMs;
     // After one read at index -1, V8 would look up every index of this line the slow way.
     const last = this.#records === 0 ? undefined : this.#spans[this.#spans.length - 1];
-    if (last?.completion === completion) last.count += 1;
+    // Only the first record of a span learns that it is a duplicate.
+    if (last?.completion === completion && !record.job?.jobId) last.count += 1;
     else this.#spans.push({ completion, first: this.#records, count: 1 });
     this.#records += 1;
     this.#bytes += bytes;

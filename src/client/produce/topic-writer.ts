@@ -1,7 +1,8 @@
 import { QuireError } from "../../base/errors.js";
-import { QUEUES_LEVEL } from "../../base/feature-level.js";
+import { JOB_FEATURES_LEVEL, QUEUES_LEVEL } from "../../base/feature-level.js";
 import { limits } from "../../base/limits.js";
-import { partitionNotFound, queuesNotEnabled } from "../../base/refusals.js";
+import { hasJobFeatures } from "../../base/queues/job-options.js";
+import { jobFeaturesNotEnabled, partitionNotFound, queuesNotEnabled } from "../../base/refusals.js";
 import { LARGE_RECORD_REMEDY } from "../../base/topics/size-limits.js";
 import { closedError } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
@@ -304,6 +305,7 @@ export class TopicWriter {
     // A leader with an older release would ignore the options, and deliver a delayed job immediately.
     const { featureLevel } = this.#metadata.cache;
     if (request.job !== undefined && featureLevel < QUEUES_LEVEL) return queuesNotEnabled(Math.max(1, featureLevel));
+    if (request.job !== undefined && featureLevel < JOB_FEATURES_LEVEL && hasJobFeatures(request.job)) return jobFeaturesNotEnabled(featureLevel);
     const { partition } = request;
     if (partition !== undefined && (!Number.isInteger(partition) || partition < 0 || partition >= route.partitions.length)) {
       return partitionNotFound(this.#topic, partition, route.partitions.length);

@@ -5,6 +5,7 @@ import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
+import { jobOptionsOf, type SendJobOptions } from "../produce/send-job-options.js";
 import { configureQueue, type QueueConfiguration } from "./configure-queue.js";
 import { JobEvents, type JobEventsParts } from "./job-events.js";
 import {
@@ -104,13 +105,30 @@ export class Queue {
    * Cancels a job, given by its `jobId` or by the result of `send`. Returns the state in which it was: a `running` job's signal is aborted, and it does not run
    * again. Returns undefined if the job is unknown, finished or a dead letter. The result of a duplicate `send` cancels the first job with its id.
    */
-  async cancel(job: string | (JobPlace & { readonly duplicateOf?: number }), limits: CallLimits = {}): Promise<"waiting" | "running" | undefined> {
-    const which =
-      typeof job === "string"
-        ? ({ job: "jobId", jobId: job } as const)
-        : ({ job: "place", place: placeOf({ partition: job?.partition, offset: job?.duplicateOf ?? job?.offset }) } as const);
+  async cancel(job: JobName, limits: CallLimits = {}): Promise<"waiting" | "running" | undefined> {
+    const which = whichJob(job);
     const { cancelled, wasRunning } = await this.#calls.call(queueService.CancelJob, { ...this.#name, ...which }, this.#limits(limits), () => {});
     return !cancelled ? undefined : wasRunning ? "running" : "waiting";
+  }
+
+  /**
+   * Moves a waiting, delayed or retrying job to another time, in this group only. Returns false if the job is unknown or in another state.
+   *
+   * @throws QuireError QUOTA_EXCEEDED if too many jobs of the partition are rescheduled or have failed
+   */
+  async reschedule(job: JobName, options: CallLimits & ({ readonly delayMs: number } | { readonly deliverAt: Date })): Promise<boolean> {
+    checkNames("reschedule", options, [...LIMIT_NAMES, "delayMs", "deliverAt"]);
+    const time: SendJobOptions = options;
+    if ((time.delayMs ?? time.deliverAt) === undefined) refuse("delayMs", "reschedule needs a time; set delayMs or deliverAt");
+    // The broker checks how far ahead the time is.
+    const { delayMs, deliverAtMs } = jobOptionsOf(time, Number.POSITIVE_INFINITY) ?? {};
+    const request = { ...this.#name, ...whichJob(job), delayMs, deliverAtMs };
+    return (await this.#calls.callUpgraded(queueService.RescheduleJob, request, this.#limits(options), () => {})).rescheduled;
+  }
+
+  /** Makes a delayed or retrying job due now, like `reschedule` without a delay. */
+  promote(job: JobName, limits: CallLimits = {}): Promise<boolean> {
+    return this.reschedule(job, { ...limits, delayMs: 0 });
   }
 
   /** Lets dead letters run again, in this group only and with all their attempts. Returns their number. @throws QuireError THROTTLED if no worker takes them */
@@ -174,6 +192,14 @@ const placeOf = (job: JobPlace): JobPlace => ({
   partition: checkNumber("partition", job?.partition, PARTITION),
   offset: checkNumber("offset", job?.offset, WHOLE),
 });
+
+/** A job id, or the result of `send`. */
+type JobName = string | (JobPlace & { readonly duplicateOf?: number });
+
+const whichJob = (job: JobName) =>
+  typeof job === "string"
+    ? ({ job: "jobId", jobId: job } as const)
+    : ({ job: "place", place: placeOf({ partition: job?.partition, offset: job?.duplicateOf ?? job?.offset }) } as const);
 
 /** Calls `remove`. If its first attempt may have succeeded, it is no error that the retry finds nothing. @internal */
 export async function deleteOnce(remove: (onOutcomeUnknown: () => void) => Promise<unknown>): Promise<void> {

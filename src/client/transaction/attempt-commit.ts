@@ -1,4 +1,5 @@
 import { type QuireError, type Reason, toQuireError } from "../../base/errors.js";
+import { jobAlreadyExists } from "../../base/refusals.js";
 import type { CommitRequest, Fate } from "./commit-request.js";
 import { holdJobs, holdOffsets, type Refusal } from "./hold-progress.js";
 import type { RegisteredProducer, RegisteredProducers } from "./registered-producers.js";
@@ -54,6 +55,7 @@ async function prepare(
     return first && afterRefusal(first);
   }
   const { error } = failure;
+  if (error.reason === "JOB_ALREADY_EXISTS") return afterRefusal(takenIds(requests, failure));
   const fate: Fate = PASSING.has(error.reason) ? { kind: "again", error, isSuspect: true } : fateAfter(error);
   const causes = possibleCauses(requests, failure);
   return (request) => (causes.has(request) ? fate : innocent(error));
@@ -66,6 +68,22 @@ function possibleCauses(requests: readonly CommitRequest[], { topic, partition, 
   const keyless = writers.filter(({ records }) => records.some((record) => isInPartition(record) && record.key === undefined));
   const isRecordRefused = error.reason === "INVALID_FIELD" && error.fields.some(({ field }) => field === "batch.records");
   return new Set(isRecordRefused && keyless.length > 0 ? keyless : writers);
+}
+
+/** Finds the flows whose job ids are taken. The records of an attempt have the sequences from 0 in each partition. */
+function takenIds(requests: readonly CommitRequest[], { topic, partition, error }: WriteFailure): Refusal {
+  const { sequences } = error.details;
+  const refused = new Set(String(sequences).split(",").map(Number));
+  const byRequest = new Map<CommitRequest, QuireError>();
+  let sequence = 0;
+  for (const request of requests) {
+    for (const record of request.records) {
+      if (record.topic !== topic || record.partition !== partition) continue;
+      if (refused.has(sequence)) byRequest.set(request, jobAlreadyExists(record, record.job?.jobId ?? "", [sequence]));
+      sequence += 1;
+    }
+  }
+  return { error, byRequest };
 }
 
 const afterRefusal =

@@ -211,6 +211,8 @@ export class Committer {
         return false;
       case "again":
         options.logger.debug({ error: fate.error, failures: waiting.failures }, "an attempt to commit a transaction was aborted; trying again");
+        // Each such attempt ends another request, so a pause would gain nothing.
+        if (fate.error.reason === "JOB_ALREADY_EXISTS") return true;
         waiting.failures += 1;
         waiting.lastError = fate.error;
         waiting.isSuspect = fate.isSuspect;

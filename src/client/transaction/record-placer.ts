@@ -1,8 +1,10 @@
 import { partitionOfKey } from "../../base/algorithms/murmur2.js";
 import { QuireError } from "../../base/errors.js";
+import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
 import { transactionLimits } from "../../base/limits.js";
 import type { Random } from "../../base/ports.js";
-import { partitionNotFound } from "../../base/refusals.js";
+import { hasJobFeatures, type JobOptions } from "../../base/queues/job-options.js";
+import { jobFeaturesNotEnabled, partitionNotFound } from "../../base/refusals.js";
 import type { Metadata } from "../connection/metadata.js";
 import { recordBytesMaxOf, recordTooLarge } from "../produce/topic-writer.js";
 import type { CommitRequest } from "./commit-request.js";
@@ -16,6 +18,7 @@ export class RecordPlacer {
   readonly #keyless = new Map<string, number>();
   /** The routes of the partitions of all ready requests. */
   readonly #participants = new Set<unknown>();
+  readonly #jobIds = new Set<string>();
 
   constructor(metadata: Metadata, random: Random) {
     this.#metadata = metadata;
@@ -39,10 +42,12 @@ export class RecordPlacer {
     if (source !== undefined) participants.add(sourceRoute ?? source);
     let previous: StagedRecord | undefined;
     for (const record of records) {
-      const { topic, key, chosenPartition: partition } = record;
+      const { topic, chosenPartition: partition } = record;
+      const key = record.key ?? (record.job?.jobId ? Buffer.from(record.job.jobId) : undefined);
       if (record.clusterId && record.clusterId !== cache.clusterId) throw otherCluster(record, cache.clusterId);
       const route = cache.topic(topic);
       if (route === undefined) return record;
+      if (record.job !== undefined) checkLevel(record.job, cache.featureLevel);
       const partitions = route.partitions.length;
       if (partition !== undefined && (!Number.isSafeInteger(partition) || partition < 0)) throw partitionNotFound(topic, partition, partitions);
       if (partition !== undefined && partition >= partitions) return record;
@@ -57,7 +62,15 @@ export class RecordPlacer {
       previous = record;
     }
     if (participants.size > transactionLimits.participants) throw tooManyPartitions(participants.size);
+    if (isReady && !this.#claimIds(records)) return "later";
     return isReady ? this.#admit(participants) : "leaderless";
+  }
+
+  /** Returns false if a flow has an id of another request. That request may still fail, so it must not make the flow fail. */
+  #claimIds(records: readonly StagedRecord[]): boolean {
+    if (records.some(({ topic, job }) => job?.flow != null && this.#jobIds.has(`${topic}/${job.jobId}`))) return false;
+    for (const { topic, job } of records) if (job?.jobId) this.#jobIds.add(`${topic}/${job.jobId}`);
+    return true;
   }
 
   #admit(participants: ReadonlySet<unknown>): "ready" | "later" {
@@ -76,6 +89,12 @@ export class RecordPlacer {
     this.#keyless.set(topic, partition);
     return partition;
   }
+}
+
+function checkLevel(job: JobOptions, featureLevel: number): void {
+  if (featureLevel >= JOB_FEATURES_LEVEL) return;
+  if (hasJobFeatures(job)) throw jobFeaturesNotEnabled(featureLevel);
+  if (job.jobId !== "") throw jobFeaturesNotEnabled(featureLevel, "job ids in transactions");
 }
 
 const otherCluster = ({ topic, clusterId }: StagedRecord, ownId: string): QuireError =>

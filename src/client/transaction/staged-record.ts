@@ -33,6 +33,7 @@ export class StagedRecord implements OutgoingRecord {
   /** Its position in the latest attempt to commit. */
   partition: number;
   offset: number;
+  duplicateOf: number | undefined;
   /** The number of headers before those that tracing has added. */
   readonly #ownHeaders: number;
   /** The value, or the block that has it from `#start` to `#end`. */

@@ -10,6 +10,7 @@ import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import type { SendResult } from "../produce/send-options.js";
 import { calendarOf } from "../shared/calendar-of.js";
 import type { Committer } from "./committer.js";
+import type { StagedRecord } from "./staged-record.js";
 import { Transaction, withValidations } from "./transaction.js";
 
 export interface TransactionOptions {
@@ -101,7 +102,7 @@ export class TransactionRunner {
       }
     }
     if (tx.records.length > 0 || tx.offset !== undefined) await this.#commit(tx, signal);
-    return { value, records: tx.records.map(({ partition, offset, timestampMs }) => ({ partition, offset, timestampMs })) };
+    return { value, records: tx.records.map(resultOf) };
   }
 
   #within<Returned>(returned: PromiseLike<Returned>, timeoutMs: number, signal: AbortSignal | undefined): Promise<Returned> {
@@ -130,6 +131,9 @@ export class TransactionRunner {
     });
   }
 }
+
+const resultOf = ({ partition, offset, timestampMs, duplicateOf }: StagedRecord): SendResult =>
+  duplicateOf === undefined ? { partition, offset, timestampMs } : { partition, offset, timestampMs, duplicateOf };
 
 const nested = (): QuireError =>
   new QuireError(

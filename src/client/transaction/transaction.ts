@@ -12,7 +12,7 @@ import type { OffsetProgress } from "./commit-request.js";
 import { StagedRecord } from "./staged-record.js";
 
 /** The options of `Topic.send`, except those that a transaction cannot keep. */
-export type TransactionSendOptions = Omit<SendOptions, "signal" | "jobId" | "deduplicateMs">;
+export type TransactionSendOptions = Omit<SendOptions, "signal">;
 
 /** Keeps the compiler from widening `Value` to fit a wrong value, like `NoInfer` of TypeScript 5.4. */
 type Exactly<Value> = [Value][Value extends unknown ? 0 : never];
@@ -20,7 +20,7 @@ type Exactly<Value> = [Value][Value extends unknown ? 0 : never];
 /** The client keeps all records of a transaction until it is committed, so that it can repeat the transaction after a failure of the cluster. */
 const RECORDS_MAX = 1_000_000;
 const BYTES_MAX = 64 * MIB;
-const NAMES = ["key", "headers", "timestampMs", "partition", ...JOB_NAMES.filter((name) => name !== "jobId" && name !== "deduplicateMs")];
+const NAMES = ["key", "headers", "timestampMs", "partition", ...JOB_NAMES];
 
 /** Collects records that are written together or not at all. It is valid until the function or handler that has received it ends. */
 export class Transaction {
@@ -43,8 +43,6 @@ export class Transaction {
    */
   send<Value, Input = Value>(topic: Topic<Value, Input>, value: Exactly<Input>, options: TransactionSendOptions = {}): void {
     checkTopic(topic);
-    if ((options as SendOptions | null)?.jobId !== undefined)
-      refuse("jobId", "a record of a transaction cannot have a jobId; send it without the id, or outside of the transaction");
     checkNames("tx.send", options, NAMES);
     this.add(topic.name, topic.prepare(value, options), topic.clusterId, topic.recordBytesMax);
   }

@@ -10,6 +10,9 @@ import type { CommitRequest } from "./commit-request.js";
 import type { RegisteredProducer } from "./registered-producers.js";
 import type { StagedRecord } from "./staged-record.js";
 
+const STOP_STEP_MS = 2;
+const STOP_MS_MAX = 200;
+
 export interface WriteParts {
   readonly producer: Producer;
   readonly metadata: Metadata;
@@ -42,7 +45,10 @@ export function writeRecords(
   let unwritten = lists.length;
   return new Promise((resolve) => {
     const fail = ({ topic, partition }: StagedRecord, error: QuireError): void => {
+      if (attempt.hasFailed) return;
       attempt.hasFailed = true;
+      const isAboutId = error.reason === "TRANSACTION_ABORTED" || error.reason === "JOB_ALREADY_EXISTS";
+      if (isAboutId) return stopSenders(parts.clock, senders, error, () => resolve({ topic, partition, error }));
       resolve({ topic, partition, error });
       // Not at once, because a partition reports failures in the middle of changing its queue.
       for (const sender of senders.splice(0)) parts.clock.soon(() => sender.rejectWaiting(error));
@@ -58,6 +64,18 @@ export function writeRecords(
       senders.push(sender);
       append(parts, sender, records, completion);
     }
+  });
+}
+
+/**
+ * Briefly waits for the batches in flight, and keeps them from being repeated. The abort then names all participants. An unnamed one would keep its job ids
+ * locked until it asks the coordinator.
+ */
+function stopSenders(clock: Clock, senders: readonly PartitionProducer[], error: QuireError, done: () => void, leftMs = STOP_MS_MAX): void {
+  clock.after(STOP_STEP_MS, () => {
+    for (const sender of senders) sender.rejectWaiting(error);
+    if (leftMs <= 0 || senders.every(({ isEmpty }) => isEmpty)) done();
+    else stopSenders(clock, senders, error, done, leftMs - STOP_STEP_MS);
   });
 }
 
@@ -93,9 +111,10 @@ class PartitionCompletion implements Completion {
     this.#done = done;
   }
 
-  acknowledged(_partition: number, baseOffset: number, count: number): void {
+  acknowledged(_partition: number, baseOffset: number, count: number, duplicateOf?: number): void {
     // The records may already have their offsets from the next attempt.
     if (this.#attempt.hasFailed) return;
+    (this.#records[this.#acknowledged] as StagedRecord).duplicateOf = duplicateOf;
     for (let at = 0; at < count; at++) (this.#records[this.#acknowledged++] as StagedRecord).offset = baseOffset + at;
     if (this.#acknowledged === this.#records.length) this.#done(undefined);
   }

@@ -60,6 +60,7 @@ import { ProduceStream } from "./produce-stream.js";
 import { cancelJob, listJobs, resolveDeadLetters } from "./queues/job-admin.js";
 import { JobStream } from "./queues/job-stream.js";
 import * as queues from "./queues/queue-admin.js";
+import { rescheduleJob } from "./queues/reschedule-job.js";
 import { deleteSchedule, listSchedules, setSchedule } from "./queues/schedule-admin.js";
 import { settle, TAKE_DEADLINE_MS, take } from "./queues/take-and-settle.js";
 import { watchJobs } from "./queues/watch-jobs.js";
@@ -176,6 +177,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     DrainQueue: writes(ADMIN_MS, queues.drainQueue),
     ListJobs: reads(ADMIN_MS, listJobs),
     CancelJob: writes(APPEND_MS, cancelJob),
+    RescheduleJob: writes(APPEND_MS, rescheduleJob),
     ResolveDeadLetters: writes(ADMIN_MS, resolveDeadLetters),
     SetSchedule: writes(ADMIN_MS, setSchedule),
     ListSchedules: reads(LOOKUP_MS, listSchedules),

@@ -5,13 +5,13 @@ import { connected } from "../harness.js";
 test("an unknown option gets a suggestion only if a name is similar, and otherwise the list of options", async (context) => {
   const topic = (await connected(context)).quire.topic("t");
   await assert.rejects(topic.send(0, { delay: 1 } as never), { reason: "INVALID_SETTING", message: /did you mean delayMs\?$/ });
-  await assert.rejects(topic.send(0, { to: "ada" } as never), { reason: "INVALID_SETTING", message: /no option "to"; its options are key, .*, tenant$/ });
+  await assert.rejects(topic.send(0, { to: "ada" } as never), { reason: "INVALID_SETTING", message: /no option "to"; its options are key, .*, retries$/ });
 });
 
 test("an option of another method or of BullMQ is refused with its counterpart", async (context) => {
   const topic = (await connected(context)).quire.topic("t");
   const refusals: [() => Promise<unknown>, RegExp][] = [
-    [() => topic.send(0, { attempts: 3 } as never), /pass retries: .* to work$/],
+    [() => topic.send(0, { attempts: 3 } as never), /use retries: . attempts/],
     [() => topic.sendAll([0], { priority: 5 } as never), /from the option job/],
     [() => topic.work("g", () => {}, { lockDuration: 1 } as never), /use leaseMs$/],
     [() => topic.schedule("s", 0, { tz: "UTC" } as never), /use timeZone$/],

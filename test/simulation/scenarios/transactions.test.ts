@@ -117,7 +117,6 @@ test("tx.send refuses what a transaction cannot keep, and copies what the progra
     await assert.rejects(quire.transaction(tooMuch), { reason: "TRANSACTION_TOO_LARGE", message: /the limit is 67108864/ });
     await quire.transaction((tx) => {
       assert.throws(() => tx.send(raw, Buffer.alloc(2_000_000)), { reason: "RECORD_TOO_LARGE" });
-      assert.throws(() => tx.send(topic, 1, { jobId: "a" } as object), { reason: "INVALID_SETTING", message: /jobId/ });
       assert.throws(() => tx.send("jobs" as never, 1), { reason: "INVALID_SETTING", message: /quire\.topic/ });
       const reused = Buffer.from("5");
       tx.send(raw, reused);

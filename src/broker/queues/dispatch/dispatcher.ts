@@ -116,6 +116,10 @@ export class Dispatcher implements GroupObserver {
     return this.state.isFull || this.leases.running >= queueLimits.leasedPerPartition || this.limits?.letters.isBlocked === true;
   }
 
+  get unfit(): UnfitJobs {
+    return this.#unfit;
+  }
+
   get isClosed(): boolean {
     return this.#isClosed;
   }
@@ -371,6 +375,7 @@ export class Dispatcher implements GroupObserver {
     const attempts = job?.attempts || (this.consumers?.horizon.firstDelivery(draft, offset, priority, (batch.job(at)?.dueMs ?? 0) !== 0) ?? 0);
     draft.add(batch, offset, priority, slots.keys[slot] as number, attempts, expiresMs);
     leases.granting.add(offset);
+    draft.mustWait ||= this.partition.intake.mayReplace(offset);
     this.limits?.picked(offset);
     // The record is at hand now. The next job of the key would cost a read.
     if (lanes.keys.lacksFingerprint(slot)) lanes.keys.identify(offset, this.#keyReader.fingerprintOf(batch, at), slots.keys[slot]);

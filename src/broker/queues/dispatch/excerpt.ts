@@ -7,7 +7,7 @@ const OPTIONS_BYTES = 200;
 
 export type ExcerptRange = Pick<JobRecords, "from" | "to">;
 
-/** Copies of some readable records of a batch. It has the options only of jobs with an id or an expiry, because the lanes know the others. */
+/** Copies of some readable records of a batch. It has the options only of jobs with an id, an expiry or retries, because the lanes know the others. */
 export class Excerpt implements JobRecords {
   /** The approximate size of an excerpt without records. */
   static readonly EMPTY_BYTES = 800;
@@ -87,5 +87,5 @@ export class Excerpt implements JobRecords {
 
 function keptJob(batch: JobBatch, position: number): IndexedJob | undefined {
   const job = batch.job(position);
-  return job !== undefined && (job.jobId !== "" || job.expiresMs !== 0) ? job : undefined;
+  return job !== undefined && (job.jobId !== "" || job.expiresMs !== 0 || job.retries !== undefined) ? job : undefined;
 }

@@ -11,6 +11,7 @@ import type { GroupState } from "../state/group-state.js";
 import type { StepResult } from "../state/group-steps.js";
 import type { Lease } from "../state/lease.js";
 import { LEASES_PER_TERM, leaseId, termOfLease } from "../state/lease-id.js";
+import { type OwnRetries, settingsOfJob } from "../state/own-retries.js";
 import type { GroupStep } from "../state/queue-steps.js";
 import { UNTRIED } from "../state/tried-jobs.js";
 import type { DispatcherGroup } from "./dispatcher-group.js";
@@ -47,6 +48,8 @@ export class GroupLeases {
   readonly #reminders: Reminders;
   /** The leases that are not applied yet, each with the work that waits for it. */
   readonly #proposed = new Map<number, (() => void)[]>();
+  /** `Lease.retries` of these leases. */
+  readonly #proposedRetries = new Map<number, readonly OwnRetries[]>();
   #count = 0;
   #lateResults = 0;
   /** The number of unapplied steps that return jobs to an AMQP queue or drain it, and the callers that wait for them. */
@@ -124,6 +127,8 @@ export class GroupLeases {
     };
     taker.reserve(draft.offsets.length, draft.bytes);
     this.#proposed.set(id, []);
+    const { retries } = draft;
+    if (retries !== undefined) this.#proposedRetries.set(id, retries);
     this.#watch.add(worker, id, leaseMs, false);
     const followers: (() => void)[] | undefined = draft.mustWait ? [] : undefined;
     if (followers !== undefined) this.#followers = followers;
@@ -131,7 +136,7 @@ export class GroupLeases {
     else if (!waits) deliver(NONE);
     const { view, nowMs, clock } = partition.services;
     const time = group.info.settings.rateMax > 0 && view.featureLevel >= RATE_MEMORY_LEVEL && { startMs: nowMs() || clock.wallMs() };
-    this.#write({ kind: "grant", group: group.info.id, lease: id, worker, leaseMs, ...draft.sorted(), ...time }, isHeldBack, (outcome) => {
+    this.#write({ kind: "grant", group: group.info.id, lease: id, worker, leaseMs, retries, ...draft.sorted(), ...time }, isHeldBack, (outcome) => {
       const refused = outcome instanceof Error ? draft.offsets : outcome.refused;
       // A lost lease would close an AMQP channel, although the queue has only dropped the message a moment too late.
       const why = group.info.amqp === undefined ? "lost" : "cancelled";
@@ -160,9 +165,11 @@ export class GroupLeases {
     const parts = outcome === "fail" ? offsets.map((offset) => [offset]) : outcome === "retry" ? this.#byLastDelivery(offsets, rules) : [offsets];
     const sum: StepResult = { count: 0, refused: [], late: [] };
     let left = parts.length;
+    const retries = outcome === "fail" ? (state.leases.get(lease)?.retries ?? this.#proposedRetries.get(lease)) : undefined;
     const reported = reportedBy(settlement, this.#parts.partition.services.view.featureLevel);
     for (const part of parts) {
-      const fate = fateOf(settlement, state.tried.get(part[0] ?? 0) ?? UNTRIED, rules);
+      const own = retries && { ...rules, settings: settingsOfJob(settings, retries, part[0] ?? 0) };
+      const fate = fateOf(settlement, state.tried.get(part[0] ?? 0) ?? UNTRIED, own ?? rules);
       const step = { kind: "settle", group: id, lease, ...fate, ...reported, offsets: part, ...(mayBeUncommitted && { mayBeUncommitted }) } as const;
       if (isLate) this.#lateResults += 1;
       this.#write(step, isUrgent || isLate || outcome !== "done" || isStrict(settings), (result) => {
@@ -235,6 +242,7 @@ export class GroupLeases {
     if (refused.length === draft.offsets.length) this.ended(lease);
     const waiting = this.#proposed.get(lease.id) ?? [];
     this.#proposed.delete(lease.id);
+    this.#proposedRetries.delete(lease.id);
     for (const run of waiting) run();
   }
 

@@ -3,7 +3,7 @@ import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { QueueReport } from "../queues-port.js";
 import type { GroupState } from "../state/group-state.js";
 import { type MarkPage, readPage } from "../state/marks.js";
-import type { TriedJob } from "../state/tried-jobs.js";
+import { isOnlyRescheduled, type TriedJob } from "../state/tried-jobs.js";
 import type { JobFilter } from "./job-filter.js";
 
 export type JobCounts = Omit<QueueReport, "group" | "partitions" | "workers" | "fullPartitions">;
@@ -63,6 +63,13 @@ export class JobCounter {
     return sinceMs;
   }
 
+  /** Must be called when a job gets a history before it is due. */
+  recount(offset: number): void {
+    const { marks } = this.#partition.state;
+    const page = marks.pages[marks.pageAt(offset)];
+    if (page !== undefined) this.#pages.delete(page);
+  }
+
   async count(): Promise<JobCounts> {
     const { services, state, replica } = this.#partition;
     const plainMs = await this.#oldestPlainMs();
@@ -75,6 +82,7 @@ export class JobCounter {
     const { waitingByPriority, delayed, begunSince, ...marked } = this.#sumPages(nowMs);
     let oldestMs = Math.min(plainMs, marked.oldestMs);
     let retrying = 0;
+    let moved = 0;
     let unwritten = 0;
     const { highWatermark } = replica;
     const jobsEnd = Math.min(this.#filter.jobsEnd, highWatermark);
@@ -84,6 +92,7 @@ export class JobCounter {
       if (offset >= jobsEnd && offset < highWatermark && !leased.has(offset)) unfiltered -= 1;
       if (deadReason !== undefined) unwritten += 1;
       else if (leased.has(offset)) continue;
+      else if (dueMs > nowMs && isOnlyRescheduled(job)) moved += 1;
       else if (dueMs > nowMs) retrying += 1;
       else {
         add(waitingByPriority, priority, 1);
@@ -92,11 +101,11 @@ export class JobCounter {
     }
     const prioritized = waitingByPriority.slice(1).reduce((sum, count) => sum + count, 0);
     const jobs = this.#state.countUnfinished(0, highWatermark) - unfiltered;
-    const waiting = Math.max(prioritized, jobs + begunSince - leased.size - unwritten - retrying - delayed);
+    const waiting = Math.max(prioritized, jobs + begunSince - leased.size - unwritten - retrying - delayed - moved);
     waitingByPriority[0] = waiting - prioritized;
     return {
       waiting,
-      delayed,
+      delayed: delayed + moved,
       running: leased.size,
       retrying,
       dead: dead.offsets.size + unwritten,

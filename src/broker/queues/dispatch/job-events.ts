@@ -75,7 +75,7 @@ export class JobEvents {
       const batch = cached ?? (needsIndex ? await batches.load(offset).catch(() => undefined) : undefined);
       const job = batch?.job(batch.positionOf(offset));
       if (!(isNew && job?.isDuplicate === true))
-        events.push(job === undefined ? event : { ...event, jobId: job.jobId, dueMs: isNew ? job.dueMs : event.dueMs });
+        events.push(job === undefined ? event : { ...event, jobId: job.jobId, dueMs: isNew ? event.dueMs || job.dueMs : event.dueMs });
       if (events.length < EVENTS_PER_MESSAGE && this.#waiting.size > 0) continue;
       for (const watcher of this.#watchers) watcher.events(events, this.#missed);
       events = [];

@@ -1,6 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
 import { compileFilter, type RecordMatcher } from "../../../base/filters/compile-filter.js";
 import { filterLimits } from "../../../base/limits.js";
+import { firstPosition } from "../../formats/first-position.js";
 import { OffsetSet } from "../../formats/offset-set.js";
 import { readableOffset } from "../../readable-range.js";
 import { type JobBatch, withRecord } from "../leader/job-batch.js";
@@ -144,7 +145,7 @@ export class JobFilter {
         loader.load(offset, "filter");
         break;
       }
-      if (this.#matches(matcher, batch, offset)) continue;
+      if (this.#matches(matcher, batch, offset, bounds)) continue;
       if (bounds.at(-1) === offset) bounds[bounds.length - 1] = offset + 1;
       else bounds.push(offset, offset + 1);
     }
@@ -152,10 +153,12 @@ export class JobFilter {
     if (bounds.length > 0) this.#propose(bounds);
   }
 
-  /** An unreadable record counts as a job, so that it becomes a dead letter instead of disappearing. */
-  #matches(matcher: RecordMatcher, batch: JobBatch, offset: number): boolean {
+  /** An unreadable record counts as a job, so that it becomes a dead letter instead of disappearing. `bounds` are the ranges that this slice skips. */
+  #matches(matcher: RecordMatcher, batch: JobBatch, offset: number, bounds: readonly number[]): boolean {
     const position = batch.positionOf(offset);
     if (batch.problem(position) !== undefined) return true;
+    if (batch.job(position)?.rivals?.some((rival) => this.#parts.state.isUnfinished(rival) && !this.isSkipping(rival) && !isWithin(bounds, rival)))
+      return false;
     const record = batch.slice(position, position);
     const cursor = this.#parts.partition.services.records.cursor(record);
     cursor.next();
@@ -183,3 +186,5 @@ export class JobFilter {
     });
   }
 }
+
+const isWithin = (bounds: readonly number[], offset: number): boolean => firstPosition(bounds.length, (at) => (bounds[at] as number) > offset) % 2 === 1;

@@ -73,7 +73,8 @@ export class JobLanes {
     const slot = this.slots.create(offset, priority, key, tenant, isExtra);
     if (key !== 0) this.keys.setFingerprint(slot, fingerprint);
     if (dueMs === 0) this.#admit(slot);
-    else (tenant === TRIED ? this.#retries : this.#delayed).push(dueMs, slot);
+    // A rescheduled job joins the line of its key like a delayed one, also when a new leader restores that line.
+    else (tenant === TRIED && key === 0 ? this.#retries : this.#delayed).push(dueMs, slot);
   }
 
   /** Adds a job with a history. `key` is 0 if the job still holds its key. */

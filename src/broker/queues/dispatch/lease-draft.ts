@@ -2,6 +2,7 @@ import { KIB, queueLimits } from "../../../base/limits.js";
 import type { JobRecords } from "../leader/job-batch.js";
 import type { LeaseDelivery } from "../queues-port.js";
 import type { LeasedJobs } from "../state/lease.js";
+import { type OwnRetries, withOwnRetries } from "../state/own-retries.js";
 
 /** The approximate size of what a message says about a job, without its record and id. */
 const JOB_BYTES = 16;
@@ -39,6 +40,7 @@ export class LeaseDraft {
   hasCompany = false;
   /** Whether the jobs are sent only after their lease is committed, although the group is not strict. */
   mustWait = false;
+  retries: OwnRetries[] | undefined;
   /** Whether the worker should send what its handler returns. */
   wantsResults = false;
 
@@ -58,7 +60,9 @@ export class LeaseDraft {
     note(this.#keys, at, key, 0);
     note(this.#earlierAttempts, at, earlierAttempts, 0);
     note(this.#expiresMs, at, expiresMs, 0);
-    this.bytes += JOB_BYTES + batch.size(position) + (batch.job(position)?.jobId.length ?? 0);
+    const job = batch.job(position);
+    if (job?.retries !== undefined) this.retries = withOwnRetries(this.retries ?? [], offset, job.retries);
+    this.bytes += JOB_BYTES + batch.size(position) + (job?.jobId.length ?? 0);
   }
 
   keyOf(offset: number): number {

@@ -2,6 +2,7 @@ import { queueLimits } from "../../../base/limits.js";
 import { OffsetSet } from "../../formats/offset-set.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
+import type { StepResult } from "../state/group-steps.js";
 import { type MarkPage, readPage } from "../state/marks.js";
 import type { GroupStep } from "../state/queue-steps.js";
 import type { DispatcherGroup } from "./dispatcher-group.js";
@@ -51,6 +52,18 @@ export class UnfitJobs {
 
   unreadable(offset: number, problem: string): void {
     this.#add(offset, problem);
+  }
+
+  /** Writes a step that returns a waiting job to the lanes, and keeps the job from workers until then. */
+  withhold(offset: number, step: GroupStep): Promise<StepResult> {
+    this.#proposed.add(offset);
+    return new Promise((resolve, reject) => {
+      this.#partition.writer.add(step, (outcome) => {
+        this.#proposed.delete(offset);
+        if (outcome instanceof Error) reject(outcome);
+        else resolve(outcome);
+      });
+    });
   }
 
   /** Expires the jobs in pages of marks although no worker asks for them. `isAvailable` says whether a waiting record could be handed out. */

@@ -1,28 +1,30 @@
 import { crc32 } from "../../../base/algorithms/crc32.js";
 import { murmur2 } from "../../../base/algorithms/murmur2.js";
 import { QuireError } from "../../../base/errors.js";
-import { JOB_FEATURES_LEVEL } from "../../../base/feature-level.js";
 import { limits, queueLimits } from "../../../base/limits.js";
 import {
   type BatchJob,
+  CLOCK_TOLERANCE_MS,
   checkJobOptions,
   type Duplicate,
   hasJobFeatures,
+  IdMode,
   type JobOptions,
   NO_JOB_OPTIONS,
   PROTOCOL_NAMES,
 } from "../../../base/queues/job-options.js";
 import { Compression, type RecordIndex } from "../../../base/records/record-batch.js";
-import { jobFeaturesNotEnabled, metadataNotRead } from "../../../base/refusals.js";
+import { checkJobFeaturesEnabled, jobAlreadyExists } from "../../../base/refusals.js";
 import { excessBytesOf } from "../../../base/topics/size-limits.js";
 import type { OfferedBatch } from "../../data-plane-port.js";
 import { encodeJobIndex, type IndexedJob, type Occurrence } from "../../formats/job-index.js";
 import { keyHash } from "../../formats/record-codec.js";
+import { BatchIds, type IdGroups, type PlacedId } from "../ids/batch-ids.js";
 import { timeUnknown } from "../queue-services.js";
-import type { KnownJobId } from "../state/job-ids.js";
 import type { LedQueuePartition } from "./led-partition.js";
 
-const CLOCK_TOLERANCE_MS = 3_600_000;
+/** A refusal names this many records, so that it fits into the trailers of a call. */
+const NAMED_MAX = 200;
 
 const invalidField = (field: string, description: string): QuireError =>
   new QuireError("INVALID_FIELD", `${field} ${description}`, { fields: [{ field, description }] });
@@ -32,7 +34,7 @@ export interface IndexedBatch {
   readonly recordIndex: RecordIndex;
   readonly duplicates: readonly Duplicate[];
   /** Must be called when the batch gets its position in the log. */
-  placed(baseOffset: number): void;
+  placed(): void;
   /** Must be called with the outcome of the proposal. */
   settled(): void;
 }
@@ -41,24 +43,27 @@ export interface IndexedBatch {
 export class JobIntake {
   readonly #partition: LedQueuePartition;
   /** The job ids of batches that are in the log, but not applied yet. An entry that depends on one of them cannot commit without it. */
-  readonly #placedIds = new Map<string, KnownJobId>();
+  readonly #placedIds = new Map<string, PlacedId>();
+  /** The jobs that these batches replace. */
+  readonly #replacing = new Set<number>();
+  readonly #groups: IdGroups;
 
-  constructor(partition: LedQueuePartition) {
+  constructor(partition: LedQueuePartition, groups: IdGroups) {
+    this.#groups = groups;
     this.#partition = partition;
   }
 
-  /** @throws QuireError INVALID_FIELD, CORRUPT_BATCH, BATCH_TOO_LARGE, QUOTA_EXCEEDED, NOT_READY */
-  index(batch: OfferedBatch, given: readonly BatchJob[], occurrence?: Occurrence): IndexedBatch {
-    const { services, replica } = this.#partition;
+  /** @throws QuireError INVALID_FIELD, CORRUPT_BATCH, BATCH_TOO_LARGE, QUOTA_EXCEEDED, NOT_READY, JOB_ALREADY_EXISTS, TRANSACTION_ABORTED */
+  index(batch: OfferedBatch, given: readonly BatchJob[], occurrence?: Occurrence, isTransactional = false): IndexedBatch {
+    const { services } = this.#partition;
     const nowMs = services.nowMs();
     this.#check(batch, given, nowMs);
     const keys = batch.compression === Compression.none ? services.records.layout(batch.body, batch.recordCount, batch.body.length).keys : undefined;
-    const newIds = new Map<string, IndexedJob>();
+    const owner = isTransactional ? { producerId: batch.producerId, epoch: batch.producerEpoch } : undefined;
+    const ids = new BatchIds(this.#partition, this.#groups, this.#placedIds, owner);
     const duplicates: Duplicate[] = [];
     const jobs = given.map(({ position, keyHash: hash, options }): IndexedJob => {
       const { priority, delayMs, deliverAtMs, expiresAtMs, jobId, deduplicateMs, tenant, ttlMs } = options ?? NO_JOB_OPTIONS;
-      const inBatch = jobId === "" ? undefined : newIds.get(jobId);
-      const originalOffset = inBatch === undefined ? this.#originalOf(jobId, nowMs) : replica.log.endOffset + inBatch.position;
       const dueMs = delayMs > 0 ? nowMs + delayMs : deliverAtMs > nowMs ? deliverAtMs : 0;
       const job = {
         position,
@@ -68,49 +73,73 @@ export class JobIntake {
         key: keys?.[position] ?? (hash ? keyHash(hash) : 0),
         tenant: tenant === "" ? 0 : keyHash(murmur2(Buffer.from(tenant))),
         jobId,
-        uniqueUntilMs: nowMs + (deduplicateMs || queueLimits.deduplicateMs),
-        isDuplicate: originalOffset !== undefined,
+        uniqueUntilMs: options?.idMode ? 0 : nowMs + (deduplicateMs || queueLimits.deduplicateMs),
+        isDuplicate: false,
       };
       if (options !== null && hasJobFeatures(options)) Object.assign(job, this.#featuresOf(options));
+      if (jobId === "") return job;
+      if (isTransactional) checkJobFeaturesEnabled(services.view, "job ids in transactions");
+      const { originalOffset, replaces, skippedBy, rivals } = ids.judge(job);
+      job.isDuplicate = originalOffset !== undefined;
       if (originalOffset !== undefined) duplicates.push({ position, originalOffset });
-      else if (jobId !== "") newIds.set(jobId, job);
-      return job;
+      return options?.idMode ? Object.assign(job, { replaces, skippedBy, rivals }) : job;
     });
-    this.#checkRoom(jobs, newIds.size);
-    return { recordIndex: this.#encode(batch, jobs, occurrence), duplicates, ...this.#tracking(newIds) };
+    this.#checkFlows(batch, jobs);
+    this.#checkRoom(jobs, ids.added.length);
+    // A worker has the job already, so the lingering grant must precede this batch in the log.
+    if (ids.added.some(({ replaces }) => replaces?.some((offset) => this.#isGranting(offset)))) this.#partition.writer.flush();
+    return { recordIndex: this.#encode(batch, jobs, occurrence), duplicates, ...this.#tracking(ids.added) };
+  }
+
+  /** Whether a job may be replaced before a grant that is proposed now. A worker must then get it only after that grant is applied. */
+  mayReplace(offset: number): boolean {
+    return (this.#replacing.size > 0 && this.#replacing.has(offset)) || this.#partition.state.idEffects.isDoomed(offset);
   }
 
   /** Returns the duplicates of a batch that is applied already, as far as their originals are still known. */
   duplicatesOf(given: readonly BatchJob[], baseOffset: number): Duplicate[] {
     return given.flatMap(({ position, options }) => {
-      const original = options?.jobId ? this.#partition.state.jobIds.find(options.jobId) : undefined;
+      const original = options?.jobId && options.idMode !== IdMode.replace ? this.#partition.state.jobIds.find(options.jobId) : undefined;
       return original !== undefined && original.offset < baseOffset + position ? { position, originalOffset: original.offset } : [];
     });
   }
 
   #featuresOf({ idMode, failuresMax = 0, retryDelayMsMin = 0, retryDelayMsMax = 0, flow }: JobOptions): Partial<IndexedJob> {
-    const { featureLevel, ready, self } = this.#partition.services.view;
-    if (featureLevel < JOB_FEATURES_LEVEL) throw ready ? jobFeaturesNotEnabled(featureLevel) : metadataNotRead(self);
+    checkJobFeaturesEnabled(this.#partition.services.view);
     const retries = failuresMax + retryDelayMsMin + retryDelayMsMax === 0 ? undefined : { failuresMax, retryDelayMsMin, retryDelayMsMax };
     return { idMode, retries, flow: flow ?? undefined };
   }
 
-  #originalOf(jobId: string, nowMs: number): number | undefined {
-    const known = jobId === "" ? undefined : (this.#placedIds.get(jobId) ?? this.#partition.state.jobIds.find(jobId));
-    return known !== undefined && known.uniqueUntilMs > nowMs ? known.offset : undefined;
+  #isGranting(offset: number): boolean {
+    for (const { leases } of this.#groups.values()) if (leases.granting.has(offset)) return true;
+    return false;
   }
 
-  #tracking(newIds: ReadonlyMap<string, IndexedJob>): Pick<IndexedBatch, "placed" | "settled"> {
-    let base = Number.NaN;
+  #tracking(added: readonly PlacedId[]): Pick<IndexedBatch, "placed" | "settled"> {
     return {
-      placed: (baseOffset) => {
-        base = baseOffset;
-        for (const [jobId, { position, uniqueUntilMs }] of newIds) this.#placedIds.set(jobId, { offset: base + position, uniqueUntilMs });
+      placed: () => {
+        for (const id of added) {
+          this.#placedIds.set(id.jobId, id);
+          if (id.replaces !== undefined) for (const offset of id.replaces) this.#replacing.add(offset);
+        }
       },
       settled: () => {
-        for (const [jobId, { position }] of newIds) if (this.#placedIds.get(jobId)?.offset === base + position) this.#placedIds.delete(jobId);
+        for (const id of added) {
+          id.isApplied = true;
+          id.previous = undefined;
+          if (this.#placedIds.get(id.jobId) === id) this.#placedIds.delete(id.jobId);
+          if (id.replaces !== undefined) for (const offset of id.replaces) this.#replacing.delete(offset);
+        }
       },
     };
+  }
+
+  /** A flow with a skipped job would be incomplete. */
+  #checkFlows({ baseSequence }: OfferedBatch, jobs: readonly IndexedJob[]): void {
+    const taken = jobs.filter(({ flow, isDuplicate, skippedBy, rivals }) => flow !== undefined && (isDuplicate || (skippedBy ?? rivals) !== undefined));
+    if (taken[0] === undefined) return;
+    const sequences = taken.slice(0, NAMED_MAX).map(({ position }) => baseSequence + position);
+    throw jobAlreadyExists(this.#partition, taken[0].jobId, sequences);
   }
 
   #check({ recordCount, compression }: OfferedBatch, given: readonly BatchJob[], nowMs: number): void {

@@ -16,6 +16,7 @@ export interface LedQueuePartition {
   readonly writer: StepWriter;
   readonly batches: JobBatches;
   readonly services: QueueServices;
+  readonly intake: { mayReplace(offset: number): boolean };
   /** Must be called after jobs were granted. */
   granted(): void;
   /** Lets a resting partition tick again. */

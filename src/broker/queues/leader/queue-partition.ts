@@ -64,7 +64,7 @@ export class QueuePartition implements LedQueuePartition {
     this.services = services;
     this.writer = new StepWriter(replica, this.state, services.clock, () => this.#wake());
     this.batches = new JobBatches(replica, this.state, services, this.writer);
-    this.intake = new JobIntake(this);
+    this.intake = new JobIntake(this, this.dispatchers);
     this.#owner = owner;
     this.#sweeper = new Sweeper(this);
     this.#readableOffset = readableOffset(replica);

@@ -29,7 +29,10 @@ const ENTRY_BYTES = 512 * KIB;
 const offsetsIn = (step: QueueStep): number => ("offsets" in step ? (step.offsets?.length ?? 0) : 0);
 
 const bytesAtMost = (step: QueueStep): number =>
-  32 * offsetsIn(step) + ("error" in step ? 6 * (step.error?.length ?? 0) : 0) + (step.kind === "settle" ? resultBytesOf(step) : 0) + 256;
+  (step.kind === "grant" && step.retries !== undefined ? 80 : 32) * offsetsIn(step) +
+  ("error" in step ? 6 * (step.error?.length ?? 0) : 0) +
+  (step.kind === "settle" ? resultBytesOf(step) : 0) +
+  256;
 
 /** Proposes the steps of one partition in order, many in one entry. A step fails only if the leadership ends. */
 export class StepWriter {
@@ -38,6 +41,7 @@ export class StepWriter {
   readonly #clock: Clock;
   readonly #resumed: () => void;
   #pending: Pending[] = [];
+  readonly #proposed = new Set<readonly Pending[]>();
   #timer: Timer | undefined;
   /** The monotonic times at which the oldest pending step was added, and at which the last two batches were proposed. */
   #addedMs = 0;
@@ -57,6 +61,10 @@ export class StepWriter {
   /** Whether the replica refuses entries at the moment. */
   get isStalled(): boolean {
     return this.#isStalled;
+  }
+
+  get unapplied(): QueueStep[] {
+    return [...this.#proposed, this.#pending].flat().map(({ step }) => step);
   }
 
   /** Proposes the step at the end of this turn of the event loop. `done` may be called while an entry is applied. */
@@ -121,7 +129,9 @@ export class StepWriter {
   }
 
   #propose(steps: readonly Pending[]): void {
+    this.#proposed.add(steps);
     this.#replica.propose({ kind: EntryKind.queueSteps, body: encodeSteps(steps.map(({ step }) => step)) }, (outcome) => {
+      this.#proposed.delete(steps);
       const isRefused = outcome instanceof QuireError && outcome.reason !== "WRITE_OUTCOME_UNKNOWN";
       if (isRefused && this.#closed === undefined) return this.#retry(steps);
       const { results } = this.#state;

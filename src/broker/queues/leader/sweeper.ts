@@ -1,3 +1,4 @@
+import { JOB_FEATURES_LEVEL } from "../../../base/feature-level.js";
 import { queueLimits } from "../../../base/limits.js";
 import { type MarkPage, readPage } from "../state/marks.js";
 import { UNDELAYED_MARKS_MAX } from "../state/queue-state.js";
@@ -96,7 +97,10 @@ export class Sweeper {
     const nowMs = services.nowMs();
     const isNearLimit = state.jobIds.size >= (1 - IDS_PART_MIN_NEAR_LIMIT) * queueLimits.jobIdsPerPartition;
     const partMin = isNearLimit ? IDS_PART_MIN_NEAR_LIMIT : REMOVABLE_PART_MIN;
-    return state.jobIds.removablePart(state.keepsJobId(nowMs, replica.logStartOffset)) >= partMin ? { kind: "sweep-ids", nowMs } : undefined;
+    // A retried dead letter needs its id again, but dead letters must not hold up senders.
+    const keepsDead = !isNearLimit && [...state.groups.values()].some(({ dead }) => dead.offsets.size > 0) && services.view.featureLevel >= JOB_FEATURES_LEVEL;
+    const part = state.jobIds.removablePart(state.keepsJobId(nowMs, replica.logStartOffset, keepsDead));
+    return part >= partMin ? { kind: "sweep-ids", nowMs, ...(keepsDead && { keepsDead }) } : undefined;
   }
 
   #forPieces(): QueueStep | undefined {

@@ -1,6 +1,8 @@
 /** Applies steps to the state of one group. Deterministic. */
+
 import { unreachable } from "../../../base/assert.js";
 import { backupLimits } from "../../../base/limits.js";
+import type { OffsetSet } from "../../formats/offset-set.js";
 import { followDead } from "./follow-dead.js";
 import { forEachRun } from "./for-each-run.js";
 import type { Finish, GroupState } from "./group-state.js";
@@ -17,7 +19,7 @@ export interface GroupObserver {
   /** `job` is the history that the job had, if any. */
   finished(offset: number, how: Finish, job: TriedJob | undefined): void;
   /** The job waits again, or is on its way to the dead letters. */
-  returned(offset: number, why: Ending | "condemned" | "revived", job: TriedJob): void;
+  returned(offset: number, why: Ending | "condemned" | "revived" | "rescheduled", job: TriedJob): void;
   /** The job no longer holds its key, which has this hash. */
   keyFreed(key: number, offset: number): void;
   leaseEnded(lease: Lease): void;
@@ -33,6 +35,8 @@ export interface StepContext {
   readonly timeMs: number;
   readonly nextOffset: number;
   readonly observer: GroupObserver | undefined;
+  /** See `IdEffects.replaced`. */
+  readonly replaced?: OffsetSet;
 }
 
 export interface StepResult {
@@ -88,6 +92,12 @@ export class GroupSteps {
         break;
       case "cancel":
         this.#each(step.offsets, (offset) => this.#cancel(offset));
+        break;
+      case "reschedule":
+        this.#each(
+          step.offsets,
+          (offset) => this.#isWaiting(offset) && this.#return(offset, "rescheduled", { dueMs: step.dueMs, priority: step.priority, key: step.key }),
+        );
         break;
       case "follow":
         this.#follow([0, step.before, ...(step.offsets ?? [])]);
@@ -186,7 +196,10 @@ export class GroupSteps {
     group.unusedUntilMs = 0;
     group.lastStartMs = step.startMs ?? group.lastStartMs;
     const jobs = refused.length === 0 ? step : someJobs(step, (offset) => !refused.includes(offset));
-    group.leases.set(step.lease, new Lease({ id: step.lease, worker: step.worker, leaseMs: step.leaseMs, sinceMs: this.#context.timeMs }, jobs));
+    group.leases.set(
+      step.lease,
+      new Lease({ id: step.lease, worker: step.worker, leaseMs: step.leaseMs, sinceMs: this.#context.timeMs, retries: step.retries }, jobs),
+    );
     this.#context.observer?.started(jobs.offsets);
   }
 
@@ -204,6 +217,8 @@ export class GroupSteps {
       const job = this.#group.tried.get(offset);
       if (step.ending === "done") return this.#finish(offset, "done", lease.keyAt(position));
       if (job?.isCancelled === true) return this.#finish(offset, "cancelled", lease.keyAt(position));
+      // Another attempt could undo the work of the job that replaces this one.
+      if (this.#context.replaced?.has(offset)) return this.#finish(offset, "cancelled", lease.keyAt(position));
       return this.#endAttempt(offset, step, job ?? { ...UNTRIED, priority: lease.priorityAt(position), key: lease.keyAt(position) });
     });
     if (lease !== undefined) this.#tidy(lease);
@@ -278,6 +293,7 @@ export class GroupSteps {
     if (letter === undefined) return false;
     group.reopen(offset, offset + 1);
     group.totals.revived += 1;
+    this.#context.replaced?.delete(offset);
     const { attempts, error, heldKey } = letter;
     return this.#return(offset, "revived", { attempts, error, priority, key: heldKey || key, holdsKey: heldKey !== 0, mayExpire: false });
   }

@@ -6,8 +6,12 @@ import { firstPosition } from "../../formats/first-position.js";
 const ROW_BYTES = 20;
 const OFFSET_AT = 8;
 const UNTIL_AT = 14;
-export const UNIQUE_UNTIL_MS_MAX = 2 ** 48 - 1;
+/** In place of that time. Removing the row at once would cost a pass over all rows for each abort. */
+const ABORTED = 2 ** 48 - 1;
+export const UNIQUE_UNTIL_MS_MAX = ABORTED - 1;
 const NO_ROWS = Buffer.alloc(0);
+
+type IsKept = (offset: number, uniqueUntilMs: number) => boolean;
 
 export interface KnownJobId {
   readonly offset: number;
@@ -24,6 +28,8 @@ export class JobIds {
   #size = 0;
   /** A hash table with linear probing. Each slot has the number of a row plus one, or 0. Only leaders look ids up, so the first lookup builds it. */
   #slots: Int32Array | undefined;
+  /** The previous row with the id of a row, if there is one. Built with `#slots`. */
+  readonly #earlier = new Map<number, number>();
 
   get size(): number {
     return this.#size;
@@ -39,14 +45,41 @@ export class JobIds {
     this.#rows.writeUIntLE(uniqueUntilMs, at + UNTIL_AT, 6);
     this.#size += 1;
     if (this.#slots !== undefined && this.#size * 4 > this.#slots.length * 3) this.#slots = undefined;
-    if (this.#slots !== undefined) this.#slots[this.#slotOf(this.#slots, low, high)] = this.#size;
+    if (this.#slots !== undefined) this.#enter(this.#slots, this.#size - 1);
   }
 
-  /** Returns the newest record with this id that is no duplicate. */
+  /** Returns the newest record with this id that is neither a duplicate nor aborted. */
   find(jobId: string): KnownJobId | undefined {
-    this.#slots ??= this.#buildSlots();
-    const row = (this.#slots[this.#slotOf(this.#slots, ...hashesOf(jobId))] as number) - 1;
+    let row = this.#newestRow(jobId);
+    while (row >= 0 && this.#untilMs(row) === ABORTED) row = this.#earlier.get(row) ?? -1;
     return row < 0 ? undefined : { offset: this.#offset(row), uniqueUntilMs: this.#untilMs(row) };
+  }
+
+  /**
+   * Returns the offsets of the kept records with this id, newest first. Later calls pass over the others until `resetLookups`, because a debounced id may
+   * have thousands of them.
+   */
+  findAll(jobId: string, isKept: IsKept, countMax: number): number[] {
+    const offsets: number[] = [];
+    for (let row = this.#newestRow(jobId), later = row; row >= 0 && offsets.length < countMax; row = this.#earlier.get(row) ?? -1) {
+      if (this.#isKept(row, isKept)) {
+        offsets.push(this.#offset(row));
+        later = row;
+      } else if (later !== row) this.#earlier.set(later, this.#earlier.get(row) ?? -1);
+    }
+    return offsets;
+  }
+
+  resetLookups(): void {
+    this.#slots = undefined;
+    this.#earlier.clear();
+  }
+
+  /** Frees the ids of a range of aborted records. */
+  abort(from: number, to: number): void {
+    for (let row = firstPosition(this.#size, (at) => this.#offset(at) >= from); row < this.#size && this.#offset(row) < to; row++) {
+      this.#rows.writeUIntLE(ABORTED, row * ROW_BYTES + UNTIL_AT, 6);
+    }
   }
 
   hasOffset(offset: number): boolean {
@@ -55,18 +88,18 @@ export class JobIds {
   }
 
   /** Estimates from a sample which part of the ids `sweep` would remove. */
-  removablePart(isKept: (offset: number, uniqueUntilMs: number) => boolean): number {
+  removablePart(isKept: IsKept): number {
     const stride = Math.ceil(this.#size / 64);
     let removable = 0;
-    for (let row = 0; row < this.#size; row += stride) if (!isKept(this.#offset(row), this.#untilMs(row))) removable += stride;
+    for (let row = 0; row < this.#size; row += stride) if (!this.#isKept(row, isKept)) removable += stride;
     return removable / Math.max(1, this.#size);
   }
 
-  sweep(isKept: (offset: number, uniqueUntilMs: number) => boolean): void {
+  sweep(isKept: IsKept): void {
     const kept: Buffer[] = [];
     let start = 0;
     for (let row = 0; row <= this.#size; row++) {
-      if (row < this.#size && isKept(this.#offset(row), this.#untilMs(row))) continue;
+      if (row < this.#size && this.#isKept(row, isKept)) continue;
       if (start < row) kept.push(this.#rows.subarray(start * ROW_BYTES, row * ROW_BYTES));
       start = row + 1;
     }
@@ -84,7 +117,7 @@ export class JobIds {
   #setRows(rows: Buffer): void {
     this.#rows = rows;
     this.#size = rows.length / ROW_BYTES;
-    this.#slots = undefined;
+    this.resetLookups();
   }
 
   #offset(row: number): number {
@@ -97,10 +130,25 @@ export class JobIds {
 
   #buildSlots(): Int32Array {
     const slots = new Int32Array(2 ** Math.ceil(Math.log2(2 * this.#size + 16)));
-    for (let row = 0; row < this.#size; row++) {
-      slots[this.#slotOf(slots, this.#rows.readInt32LE(row * ROW_BYTES), this.#rows.readInt32LE(row * ROW_BYTES + 4))] = row + 1;
-    }
+    for (let row = 0; row < this.#size; row++) this.#enter(slots, row);
     return slots;
+  }
+
+  #enter(slots: Int32Array, row: number): void {
+    const slot = this.#slotOf(slots, this.#rows.readInt32LE(row * ROW_BYTES), this.#rows.readInt32LE(row * ROW_BYTES + 4));
+    if (slots[slot] !== 0) this.#earlier.set(row, (slots[slot] as number) - 1);
+    slots[slot] = row + 1;
+  }
+
+  /** Returns -1 for an unknown id. */
+  #newestRow(jobId: string): number {
+    this.#slots ??= this.#buildSlots();
+    return (this.#slots[this.#slotOf(this.#slots, ...hashesOf(jobId))] as number) - 1;
+  }
+
+  #isKept(row: number, isKept: IsKept): boolean {
+    const untilMs = this.#untilMs(row);
+    return untilMs !== ABORTED && isKept(this.#offset(row), untilMs);
   }
 
   /** Returns the slot of an id, or the free slot where it belongs. */

@@ -1,4 +1,5 @@
 import { fromDifferences, toDifferences } from "../../formats/bytes.js";
+import type { OwnRetries } from "./own-retries.js";
 
 export interface LeaseTerms {
   readonly id: number;
@@ -6,6 +7,7 @@ export interface LeaseTerms {
   readonly leaseMs: number;
   /** The cluster time of the grant. */
   readonly sinceMs: number;
+  readonly retries?: readonly OwnRetries[] | undefined;
 }
 
 /** The jobs of a lease, sorted by offset. `priorities` is undefined if all are 0, and `keys` if the group is not ordered. */
@@ -43,6 +45,7 @@ export class Lease implements LeaseTerms {
   readonly worker: string;
   readonly leaseMs: number;
   readonly sinceMs: number;
+  readonly retries: readonly OwnRetries[] | undefined;
   /** The lowest offset of the grant. */
   readonly #base: number;
   /** Each offset minus `#base`. A settled job has `-1 - distance`, which keeps the list searchable. */
@@ -51,11 +54,12 @@ export class Lease implements LeaseTerms {
   #keys: readonly number[] | undefined;
   #size: number;
 
-  constructor({ id, worker, leaseMs, sinceMs }: LeaseTerms, { offsets, priorities, keys }: LeasedJobs) {
+  constructor({ id, worker, leaseMs, sinceMs, retries }: LeaseTerms, { offsets, priorities, keys }: LeasedJobs) {
     this.id = id;
     this.worker = worker;
     this.leaseMs = leaseMs;
     this.sinceMs = sinceMs;
+    this.retries = retries;
     this.#base = offsets[0] ?? 0;
     this.#distances = distancesOf(offsets, this.#base);
     this.#priorities = priorities;
@@ -132,7 +136,7 @@ export class Lease implements LeaseTerms {
   }
 
   save(): SavedLease {
-    const { id, worker, leaseMs, sinceMs, jobs } = this;
-    return { id, worker, leaseMs, sinceMs, ...jobs, offsets: toDifferences(jobs.offsets) };
+    const { id, worker, leaseMs, sinceMs, retries, jobs } = this;
+    return { id, worker, leaseMs, sinceMs, retries, ...jobs, offsets: toDifferences(jobs.offsets) };
   }
 }

@@ -14,6 +14,7 @@ import { decodeCarriedRange } from "./carried-entry.js";
 import { forEachRange, forEachRun } from "./for-each-run.js";
 import { GroupState } from "./group-state.js";
 import { type GroupObserver, GroupSteps, noResult, type StepResult } from "./group-steps.js";
+import { type IdEffect, IdEffects, type SavedIdEffects } from "./id-effects.js";
 import { JobIds } from "./job-ids.js";
 import { type Mark, Marks } from "./marks.js";
 import { type AbandonStep, decodeSteps, type QueueStep } from "./queue-steps.js";
@@ -40,6 +41,7 @@ interface SavedState {
   readonly pieces: CarriedPiece[];
   readonly occurrences: [number, number][];
   readonly groups: number[];
+  readonly idEffects?: SavedIdEffects | undefined;
 }
 
 /** The replicated state of all queue groups and schedules in one partition. */
@@ -50,6 +52,7 @@ export class QueueState implements ModuleState {
   readonly occurrences = new Map<number, number>();
   marks = new Marks();
   jobIds = new JobIds();
+  idEffects = new IdEffects();
   /** Set by the leader. They are not part of the state. */
   readonly observers = new Map<number, GroupObserver>();
   /** The results of the steps in the last applied entry, for the leader that has proposed it. */
@@ -68,6 +71,7 @@ export class QueueState implements ModuleState {
   }
 
   get isEmpty(): boolean {
+    if (!this.idEffects.isEmpty) return false;
     return this.#newestGroup + this.#schedulesVersion + this.#carriedTo === 0 && this.marks.offsets.size + this.jobIds.size + this.occurrences.size === 0;
   }
 
@@ -99,7 +103,7 @@ export class QueueState implements ModuleState {
   /** Whether some group may still deliver the record. Without groups this is true, because the first group may begin with it. */
   isAwaited(offset: number): boolean {
     for (const group of this.groups.values()) if (group.isUnfinished(offset)) return true;
-    return this.groups.size === 0;
+    return this.groups.size === 0 && !this.idEffects.replaced.has(offset);
   }
 
   /** Whether a `sweep` step with this `dueByMs` keeps the mark. */
@@ -107,12 +111,14 @@ export class QueueState implements ModuleState {
     return dueByMs === undefined || this.groups.size > 0 ? this.isAwaited(offset) : isDelayed && timeMs > dueByMs;
   }
 
-  /** Returns whether a job id must be kept: for its deduplication, or to cancel its job. */
-  keepsJobId(nowMs: number, logStartOffset: number): (offset: number, uniqueUntilMs: number) => boolean {
+  /** Returns whether a job id must be kept: for its deduplication, or to find its job. Dead letters count with `keepsDead`. */
+  keepsJobId(nowMs: number, logStartOffset: number, keepsDead = false): (offset: number, uniqueUntilMs: number) => boolean {
     // Without groups, a compacted topic would otherwise keep all job ids for ever.
     const start = Math.max(logStartOffset, this.#compactedTo);
     const isKeptRecord = (offset: number): boolean => offset >= start || this.nextNeeded(offset) === offset;
-    return (offset, uniqueUntilMs) => uniqueUntilMs > nowMs || (this.isAwaited(offset) && isKeptRecord(offset));
+    const groups = keepsDead ? [...this.groups.values()] : [];
+    return (offset, uniqueUntilMs) =>
+      uniqueUntilMs > nowMs || (this.isAwaited(offset) && isKeptRecord(offset)) || groups.some(({ dead }) => dead.offsets.has(offset));
   }
 
   firstNeededOffset(logStartOffset: number): number {
@@ -153,6 +159,17 @@ export class QueueState implements ModuleState {
     if (this.marks.offsets.next(from) < to) this.marks.sweep(from, to, () => false);
   }
 
+  /** Frees the job ids of a transaction that has ended with `entry`, or lets them take effect. */
+  settleIds(ranges: readonly (readonly [from: number, to: number])[], isCommitted: boolean, entry: Frame): void {
+    const effects = this.idEffects.take(ranges);
+    if (isCommitted) for (const [offset, effect] of effects) this.#applyIdEffect(offset, effect, entry);
+    else for (const [from, to] of ranges) this.jobIds.abort(from, to);
+  }
+
+  trimmed(logStartOffset: number): void {
+    this.idEffects.trim(logStartOffset, (offset) => this.nextNeeded(offset));
+  }
+
   encode(): Buffer {
     const writer = new ByteWriter();
     const saved: SavedState = {
@@ -162,6 +179,7 @@ export class QueueState implements ModuleState {
       pieces: this.#pieces,
       occurrences: [...this.occurrences],
       groups: [...this.groups.keys()],
+      idEffects: this.idEffects.save(),
     };
     writer.text(JSON.stringify(saved));
     for (const part of [this.marks, this.jobIds, ...this.groups.values()]) part.write(writer);
@@ -179,6 +197,7 @@ export class QueueState implements ModuleState {
     for (const [schedule, timeMs] of saved.occurrences) this.occurrences.set(schedule, timeMs);
     this.marks.read(reader);
     this.jobIds.read(reader);
+    this.idEffects = new IdEffects(saved.idEffects);
     for (const id of saved.groups) this.groups.set(id, GroupState.read(reader));
   }
 
@@ -187,6 +206,7 @@ export class QueueState implements ModuleState {
     this.occurrences.clear();
     this.marks = new Marks();
     this.jobIds = new JobIds();
+    this.idEffects = new IdEffects();
     this.#newestGroup = 0;
     this.#schedulesVersion = 0;
     this.#carriedTo = 0;
@@ -197,7 +217,8 @@ export class QueueState implements ModuleState {
     return this.#states?.find(ChunkDirectory)?.compactedTo ?? 0;
   }
 
-  #applyIndex({ baseOffset, acceptedTimeMs }: Frame, index: Buffer): void {
+  #applyIndex(entry: Frame, index: Buffer): void {
+    const { baseOffset, acceptedTimeMs } = entry;
     const { occurrence, jobs } = decodeJobIndex(index);
     if (occurrence !== undefined) this.occurrences.set(occurrence.scheduleId, occurrence.timeMs);
     const marksUndelayed = this.marks.offsets.size < UNDELAYED_MARKS_MAX;
@@ -210,10 +231,25 @@ export class QueueState implements ModuleState {
       marks.push({ offset, priority, isDelayed: dueMs !== 0, timeMs: dueMs || acceptedTimeMs, expiresMs, key, tenant });
     }
     this.marks.append(marks);
+    for (const job of jobs) {
+      if ((job.replaces ?? job.skippedBy) === undefined) continue;
+      if (entry.isTransactional) this.idEffects.defer(baseOffset + job.position, job);
+      else this.#applyIdEffect(baseOffset + job.position, job, entry);
+    }
+  }
+
+  #applyIdEffect(offset: number, { replaces = [], skippedBy = [] }: IdEffect, { term, acceptedTimeMs: timeMs }: Frame): void {
+    for (const earlier of replaces) this.idEffects.noteReplaced(earlier);
+    for (const [id, group] of this.groups) {
+      const steps = new GroupSteps(group, { term, timeMs, nextOffset: offset + 1, observer: this.observers.get(id) });
+      steps.apply({ kind: "cancel", group: id, offsets: replaces.filter((earlier) => !group.leased.has(earlier)) });
+      if (skippedBy.includes(id)) steps.apply({ kind: "skip", group: id, offsets: [offset], why: "duplicate" });
+    }
   }
 
   #applyStep(step: QueueStep, { term, acceptedTimeMs: timeMs, baseOffset: nextOffset }: Frame, logStartOffset: number): StepResult | undefined {
-    const stepsOf = (id: number, group: GroupState): GroupSteps => new GroupSteps(group, { term, timeMs, nextOffset, observer: this.observers.get(id) });
+    const stepsOf = (id: number, group: GroupState): GroupSteps =>
+      new GroupSteps(group, { term, timeMs, nextOffset, observer: this.observers.get(id), replaced: this.idEffects.replaced });
     switch (step.kind) {
       case "begin":
         if (step.group > this.#newestGroup) this.#begin(step, logStartOffset, nextOffset);
@@ -230,7 +266,7 @@ export class QueueState implements ModuleState {
         this.#dropUnneededPieces();
         return undefined;
       case "sweep-ids":
-        this.jobIds.sweep(this.keepsJobId(step.nowMs, logStartOffset));
+        this.jobIds.sweep(this.keepsJobId(step.nowMs, logStartOffset, step.keepsDead));
         return undefined;
       case "omit":
         forEachRange(step.offsets, (from, to) => this.omit(from, Math.min(to, this.#compactedTo)));
@@ -293,6 +329,8 @@ export class QueueState implements ModuleState {
     for (let start = aborted?.next(logStartOffset) ?? nextOffset; aborted !== undefined && start < nextOffset; start = aborted.next(aborted.nextGap(start))) {
       group.omit(start, aborted.nextGap(start));
     }
+    this.idEffects.begin(group);
+    this.jobIds.resetLookups();
     this.groups.set(id, group);
     this.#newestGroup = id;
   }

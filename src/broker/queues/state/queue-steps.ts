@@ -8,6 +8,7 @@ import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
 import { checkVersion } from "../../formats/job-index.js";
 import type { AmqpStep } from "./amqp-group-state.js";
+import type { OwnRetries } from "./own-retries.js";
 
 /** Only the group of an AMQP queue uses the last two. */
 export const DEAD_REASONS = ["failed", "rejected", "lost", "expired", "unreadable", "maxlen", "delivery_limit"] as const;
@@ -41,6 +42,8 @@ export interface GrantStep {
   readonly keys?: readonly number[] | undefined;
   /** The time of the grant, in a group with a rate. From feature level 9 on. */
   readonly startMs?: number;
+  /** From feature level 9 on. */
+  readonly retries?: readonly OwnRetries[] | undefined;
 }
 
 /**
@@ -117,6 +120,8 @@ export type GroupStep =
   | JobsStep<"forget">
   /** Finishes waiting jobs. A running job is finished when its lease ends. */
   | JobsStep<"cancel">
+  /** Gives waiting jobs a history with another due time. From feature level 9 on. */
+  | (JobsStep<"reschedule"> & { readonly dueMs: number; readonly priority: number; readonly key: number })
   /** Counts the jobs before an offset as done, because they are finished in the source of this copy. From feature level 6 on. */
   | {
       readonly kind: "follow";
@@ -150,8 +155,8 @@ export type QueueStep =
   | { readonly kind: "end"; readonly group: number }
   /** Removes the marks of finished records in a range. With `dueByMs`, also those of records that were due by then and that no group needs. */
   | { readonly kind: "sweep"; readonly from: number; readonly to: number; readonly dueByMs?: number }
-  /** Removes the job ids of finished records whose deduplication has ended. */
-  | { readonly kind: "sweep-ids"; readonly nowMs: number }
+  /** Removes the job ids of finished records whose deduplication has ended. With `keepsDead`, from feature level 9 on, not those of dead letters. */
+  | { readonly kind: "sweep-ids"; readonly nowMs: number; readonly keepsDead?: boolean }
   /** Discards everything about the records before an offset, because an operator deletes them. */
   | { readonly kind: "purge"; readonly before: number }
   /** Forgets offsets whose records compaction had removed before a group began. `offsets` has the start and the end of each range. From feature level 6 on. */

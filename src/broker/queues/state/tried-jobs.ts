@@ -43,6 +43,9 @@ export const UNTRIED: TriedJob = {
   deadReason: undefined,
 };
 
+/** Whether the job has its history only because it was moved to another time. It counts as delayed, not as retrying. */
+export const isOnlyRescheduled = ({ attempts, lastLease }: TriedJob): boolean => attempts + lastLease === 0;
+
 /** The position of a reason is stored in snapshots. */
 const REASONS: readonly (DeadReason | undefined)[] = [undefined, "failed", "rejected", "lost", "expired", "unreadable", "maxlen", "delivery_limit"];
 

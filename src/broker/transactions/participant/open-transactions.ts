@@ -75,6 +75,17 @@ export class OpenTransactions implements ModuleState {
     return this.#unreadable.values().next().value;
   }
 
+  /** Returns the transaction of a record, unless it has ended or is known to be committed. */
+  uncommittedAt(offset: number): OpenTransaction | undefined {
+    if (offset < this.firstUnreadableOffset()) return undefined;
+    return [...this.#unreadable.keys()].find(({ ranges }) => ranges.some(([from, to]) => offset >= from && offset < to));
+  }
+
+  /** Whether the marker of a transaction finishes jobs because of their ids. Queue groups must not see its records before that. */
+  hasIdEffects({ ranges }: OpenTransaction): boolean {
+    return (this.#states.find(QueueState)?.idEffects.deferredIn(ranges).length ?? 0) > 0;
+  }
+
   /** Lets readers pass a transaction that its coordinator has committed, before the marker is in the log. */
   reveal(transaction: OpenTransaction): void {
     this.#unreadable.delete(transaction);
@@ -205,6 +216,7 @@ export class OpenTransactions implements ModuleState {
     const { producerId, epoch } = transaction;
     this.#states.find(StoredGroups)?.step({ kind: "end", producerId, epoch, commit: isCommitted }, entry.index);
     if (!isCommitted && transaction.ranges.length > 0) this.#abortRecords(transaction, logStartOffset);
+    this.#states.find(QueueState)?.settleIds(transaction.ranges, isCommitted, entry);
     this.observer?.ended(transaction);
   }
 

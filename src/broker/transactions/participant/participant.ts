@@ -84,7 +84,8 @@ export class Participant implements ParticipantObserver {
    */
   async mark({ producerId, epoch }: TransactionId, commit: boolean, isAwaited = false): Promise<void> {
     this.#admissions?.close({ producerId, epoch });
-    const transaction = commit ? this.#state.all.get(transactionName({ producerId, epoch })) : undefined;
+    const committed = commit ? this.#state.all.get(transactionName({ producerId, epoch })) : undefined;
+    const transaction = committed !== undefined && this.#state.hasIdEffects(committed) ? undefined : committed;
     const mayLinger = !isAwaited && transaction !== undefined && transaction.offsets.length + transaction.jobs.length === 0;
     if (transaction !== undefined) this.#reveal(transaction, mayLinger);
     await this.#writer.write({ kind: "marker", producerId, epoch, commit }, { mayLinger });

@@ -109,7 +109,7 @@ export async function resolveDeadLetters(
   return { nextPageToken: cursor.token };
 }
 
-const placeField = ({ partition, offset }: Place, field: string): Place => ({
+export const placeField = ({ partition, offset }: Place, field: string): Place => ({
   partition: partitionNumber(partition, `${field}.partition`),
   offset: offsetField(offset, `${field}.offset`),
 });

@@ -137,6 +137,7 @@ const QueueService = {
   DrainQueue: { needs: (queue) => onQueue("delete", queue), change: whole },
   ListJobs: { needs: toListJobs },
   CancelJob: { needs: (queue) => onQueue("alter", queue), change: whole },
+  RescheduleJob: { needs: (queue) => onQueue("alter", queue), change: whole },
   ResolveDeadLetters: { needs: (queue) => onQueue("alter", queue), change: whole },
   SetSchedule: {
     needs: ({ schedule }) => [onTopic("write", schedule?.topic ?? "")],

@@ -126,7 +126,10 @@ for (const [records, keyBytes, prompt, perTurn] of [["small", 2, 256, 8_192] as 
     partition.append(20_000);
     partition.step({ kind: "begin", group: 1, isOrdered: false, from: "earliest" });
     const record = recordCodec.encode({ key: Buffer.alloc(keyBytes, "u"), value: undefined, headers: [], timestampDeltaMs: 0 });
-    const { led, written } = leaderOf(partition, () => ({ positionOf: () => 0, problem: () => undefined, slice: () => record }) as unknown as JobBatch);
+    const { led, written } = leaderOf(
+      partition,
+      () => ({ positionOf: () => 0, problem: () => undefined, job: () => undefined, slice: () => record }) as unknown as JobBatch,
+    );
     const turns: (() => void)[] = [];
     Object.assign(led.services, { records: recordCodec, turns: { next: () => new Promise<void>((resolve) => turns.push(resolve)) } });
     Object.assign(led.writer, { addLater: led.writer.add });

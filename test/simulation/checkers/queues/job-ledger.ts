@@ -116,6 +116,7 @@ export class JobLedger {
         return ifIn("waiting", () => this.#finish(job, "discarded"));
       case "purge":
         return job.record.offset < step.before ? () => this.#purge(job) : undefined;
+      case "reschedule":
       case "restore":
       case "follow-dead":
         return undefined;

@@ -48,6 +48,8 @@ export function changeProblem(job: LedgerJob, step: LedgerStep, context: RuleCon
     case "follow":
     case "follow-dead":
       return { invariant: "only a mirror moves a queue group", expected: `${name} runs`, actual: "it is counted as done" };
+    case "reschedule":
+      return { invariant: "only an operator reschedules a job", expected: `${name} keeps its time`, actual: `it is due at ${step.dueMs}` };
     case "cancel":
     case "drain":
     case "purge":
