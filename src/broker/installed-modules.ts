@@ -6,6 +6,7 @@ import { retainedModule } from "./mqtt/retained/retained-module.js";
 import { mqttSessionsModule } from "./mqtt/sessions/mqtt-sessions-module.js";
 import type { PartitionModule } from "./partition/partition-module.js";
 import { producersModule } from "./producers/producers-module.js";
+import { flowsModule } from "./queues/flows/flow-state.js";
 import { queuesModule } from "./queues/queues-module.js";
 import { transactionModules } from "./transactions/transaction-modules.js";
 
@@ -19,5 +20,6 @@ export const installedModules: readonly PartitionModule[] = [
   ...transactionModules,
   copiesModule,
   retainedModule,
+  flowsModule,
   ...compactionModules,
 ];

@@ -1,4 +1,5 @@
 /** The public interface of the TypeScript client. Programs cannot import any other module of the package. */
+
 export type { AccessRule, CredentialKind, Operation, Quota, Resource } from "../base/access/access.js";
 export type { AmqpKind } from "../base/amqp/descriptions.js";
 export type { ImportEntry, ImportOutcome } from "../base/amqp/import-entry.js";
@@ -29,6 +30,7 @@ export type {
   MqttTotals,
 } from "../base/mqtt/descriptions.js";
 export type { ChangedMappings as ChangedMqttMappings, Mapping as MqttMapping, MappingTable as MqttMappings } from "../base/mqtt/mapping.js";
+export type { OnChildFailure } from "../base/queues/flow-link.js";
 export type { AcksName, CompressionName } from "../base/records/record-batch.js";
 export type { AmqpAdmin, AmqpPageOptions, ImportDefinitionsOptions, ListAmqpOptions } from "./admin/amqp.js";
 export type { AmqpDeclarations, AmqpNames, AmqpObjects, AmqpQueueStorage } from "./admin/amqp-description.js";
@@ -90,6 +92,8 @@ export type {
   Strategy,
 } from "./consume/consume-options.js";
 export type { AssignedPartition, Consumer, PausedPartition } from "./consume/consumer.js";
+export type { ChildJob, FlowDescription, FlowJobState } from "./flow/flow-description.js";
+export type { Flow, FlowResult } from "./flow/flow-plan.js";
 export { type Handler, type HandlerContext, HandlerFailure, type TransactionalContext, type TransactionalHandler } from "./handlers/handler.js";
 export { connect } from "./load-and-connect.js";
 export type { ConnectOptions } from "./options/connect-options.js";

@@ -23,6 +23,7 @@ import type { Consumer } from "./consume/consumer.js";
 import { Consumers } from "./consume/consumers.js";
 import { MemberHandles } from "./consume/member-handles.js";
 import { Copier } from "./copy/copier.js";
+import type { Flow, FlowResult } from "./flow/flow-plan.js";
 import type { Handler, TransactionalHandler } from "./handlers/handler.js";
 import type { ClientOptions } from "./options/connect-options.js";
 import { checkNames } from "./options/option-checks.js";
@@ -263,6 +264,15 @@ export class Quire implements AsyncDisposable {
   ): Promise<TransactionResult<Returned>> {
     checkTransactionsEnabled(this.#metadata);
     return await this.#transactionRunner.run(run, options);
+  }
+
+  /**
+   * Sends a tree of jobs, in any topics, as one transaction. Each job becomes due when its children are done, and gets their results from `Job.children`.
+   *
+   * @throws QuireError the errors of `transaction`; JOB_ALREADY_EXISTS if a `jobId` is taken
+   */
+  async sendFlow(flow: Flow, options: Pick<TransactionOptions, "signal"> = {}): Promise<FlowResult> {
+    return (await this.transaction((tx) => tx.addFlow(flow), options)).value.result;
   }
 
   /** Returns the object that copies partitions with their offsets. @internal */

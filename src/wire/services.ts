@@ -138,6 +138,8 @@ export type QueueService = {
   readonly CancelJob: UnaryMethod<queue.CancelJobRequest, queue.CancelJobResponse>;
   readonly RescheduleJob: UnaryMethod<queue.RescheduleJobRequest, queue.RescheduleJobResponse>;
   readonly ResolveDeadLetters: UnaryMethod<queue.ResolveDeadLettersRequest, queue.ResolveDeadLettersResponse>;
+  readonly GetChildren: UnaryMethod<queue.GetChildrenRequest, queue.GetChildrenResponse>;
+  readonly GetFlow: UnaryMethod<queue.GetFlowRequest, queue.GetFlowResponse>;
   readonly SetSchedule: UnaryMethod<queue.SetScheduleRequest, queue.SetScheduleResponse>;
   readonly ListSchedules: UnaryMethod<queue.ListSchedulesRequest, queue.ListSchedulesResponse>;
   readonly DeleteSchedule: UnaryMethod<queue.DeleteScheduleRequest, messages.Empty>;

@@ -70,6 +70,8 @@ const dataExamples = (namedId: number): Example[] => [
   ["QueueService.CancelJob", { ...queue, jobId: "j" }, onQueue("alter")],
   ["QueueService.RescheduleJob", { ...queue, jobId: "j" }, onQueue("alter")],
   ["QueueService.ResolveDeadLetters", { ...queue, all: true }, onQueue("alter")],
+  ["QueueService.GetChildren", { topic, offsets: [0] }, ["read topic shop"]],
+  ["QueueService.GetFlow", { topic }, ["read topic shop"]],
   ["QueueService.SetSchedule", { schedule: { topic, name: "daily", everyMs: 86_400_000, value: Buffer.from("a record") } }, ["write topic shop"]],
   ["QueueService.ListSchedules", {}, []],
   ["QueueService.DeleteSchedule", { topic, name: "old" }, ["write topic shop"]],

@@ -5,7 +5,7 @@ import { checkGroupName, checkTopicName } from "../names.js";
 
 /** What the failure of a child does to its parent. The position of each name is its number in the protocol. */
 export const ON_FAILURE = ["fail", "skip", "hold", "ignore"] as const;
-export type OnFailure = (typeof ON_FAILURE)[number];
+export type OnChildFailure = (typeof ON_FAILURE)[number];
 
 /** The parent or a child of a job. Offsets are unknown until a flow is written, so a job has a number in its flow. */
 export interface FlowRelative {

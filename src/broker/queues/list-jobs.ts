@@ -1,5 +1,6 @@
 import { readableOffset } from "../readable-range.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
+import { blockedOffsets } from "./flows/flow-lookup.js";
 import type { JobBatch } from "./leader/job-batch.js";
 import type { JobState, ListedJob } from "./queues-port.js";
 import { readPage } from "./state/marks.js";
@@ -10,7 +11,7 @@ const PREVIEW_BYTES = 256;
 const PAGES_PER_SLICE = 100;
 
 /** Returns the first jobs of one state in a partition, from an offset on. A list shorter than `countMax` tells the caller that the partition has no more. */
-export async function listJobs(dispatcher: Dispatcher, state: JobState, from: number, countMax: number): Promise<ListedJob[]> {
+export async function listJobs(dispatcher: Dispatcher, state: JobState | "blocked", from: number, countMax: number): Promise<ListedJob[]> {
   const jobs: ListedJob[] = [];
   for (let next = from; ; ) {
     const offsets = await offsetsOf(dispatcher, state, next, countMax);
@@ -25,14 +26,17 @@ export async function listJobs(dispatcher: Dispatcher, state: JobState, from: nu
   }
 }
 
-async function offsetsOf(dispatcher: Dispatcher, listed: JobState, from: number, countMax: number): Promise<number[]> {
+async function offsetsOf(dispatcher: Dispatcher, listed: JobState | "blocked", from: number, countMax: number): Promise<number[]> {
   const { state, partition } = dispatcher;
   const nowMs = partition.services.nowMs();
   if (listed === "running") return state.leased.list(from, countMax);
+  const { flows } = partition.state;
+  if (listed === "blocked") return blockedOffsets(flows, state, { from, to: dispatcher.filter.end }).slice(0, countMax);
   const offsets = listed === "dead" ? state.dead.offsets.list(from, countMax) : [];
   for (const [offset, job] of state.tried.all) {
     const { deadReason, dueMs } = job;
-    const found = deadReason !== undefined ? "dead" : dueMs > nowMs ? (isOnlyRescheduled(job) ? "delayed" : "retrying") : "waiting";
+    const isDelayed = flows?.blocked.has(offset) === true || (dueMs > nowMs && isOnlyRescheduled(job));
+    const found = deadReason !== undefined ? "dead" : isDelayed ? "delayed" : dueMs > nowMs ? "retrying" : "waiting";
     if (found === listed && offset >= from && !state.leased.has(offset)) offsets.push(offset);
   }
   if (listed === "waiting" || listed === "delayed") offsets.push(...(await markedOffsets(dispatcher, listed === "delayed", from, countMax)));
@@ -70,14 +74,14 @@ function plainOffsets({ state, partition, filter }: Dispatcher, from: number, co
   return offsets;
 }
 
-function describeJob({ state, partition, group, leases }: Dispatcher, listed: JobState, batch: JobBatch, offset: number): ListedJob {
+function describeJob({ state, partition, group, leases }: Dispatcher, listed: JobState | "blocked", batch: JobBatch, offset: number): ListedJob {
   const at = batch.positionOf(offset);
   const job = batch.job(at);
   const tried = state.tried.get(offset);
   const letter = state.dead.get(offset);
   const lease = state.leaseOf(offset);
   const record = batch.problem(at) === undefined ? partition.services.records.decode(batch.slice(at, at)) : undefined;
-  const dueMs = tried?.dueMs || job?.dueMs || batch.acceptedMs(at);
+  const dueMs = partition.state.flows?.blocked.has(offset) === true ? 0 : tried?.dueMs || job?.dueMs || batch.acceptedMs(at);
   return {
     partition: partition.partition,
     offset,

@@ -4,17 +4,20 @@ import { METADATA_REPLICA_SET, type Offset, offset, type ReplicaSetId } from "..
 import { MIB } from "../../base/limits.js";
 import type { Timer } from "../../base/ports.js";
 import { isLimited } from "../../base/queues/queue-settings.js";
-import { queuesNotEnabled } from "../../base/refusals.js";
+import { metadataNotRead, queuesNotEnabled } from "../../base/refusals.js";
 import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
 import type { ViewChange } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../storage/log.js";
 import type { ProduceRequest } from "../data-plane-port.js";
+import { confirm } from "../partition/confirm-read.js";
 import type { Deadlines } from "../partition/deadlines.js";
 import { PartitionState } from "../partition/partition-state.js";
 import type { TrafficCounters } from "../partition/partition-traffic.js";
 import type { ServedPartitions } from "../partition/served-partitions.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
+import { answerFlows } from "./flows/flow-requests.js";
+import type { FlowAnswer, FlowKind, FlowRequest } from "./flows/flows-port.js";
 import { BatchCache } from "./leader/batch-cache.js";
 import { carryForCompaction, carryForward } from "./leader/carry-forward.js";
 import type { JobIntake } from "./leader/job-intake.js";
@@ -37,6 +40,7 @@ export interface LocalQueuesOptions extends QueueOptions {
   readonly checkRoom: QueueServices["checkRoom"];
 }
 
+const FLOWS_CONFIRM_MS = 2_000;
 const CACHE_BYTES = 32 * MIB;
 const EXCERPT_CACHE_BYTES = 16 * MIB;
 const TICK_MS = 1_000;
@@ -123,6 +127,15 @@ export class LocalQueues implements QueuePartitionOwner {
     const { featureLevel, ready } = this.#options.view;
     if (featureLevel >= QUEUES_LEVEL) return this.#partitionOf(replica).intake;
     throw ready ? queuesNotEnabled(featureLevel) : new QuireError("NOT_READY", "this broker is catching up with the cluster metadata", { retryAfterMs: 100 });
+  }
+
+  /** @throws QuireError the errors of a partition that this broker does not serve; NOT_READY, SHUTTING_DOWN */
+  async answerFlows(request: FlowRequest): Promise<FlowAnswer<FlowKind>> {
+    const { view, partitions, deadlines } = this.#options;
+    if (this.#closed !== undefined) throw this.#closed;
+    if (!view.ready) throw metadataNotRead(view.self);
+    const { replica } = partitions.serving(request);
+    return await answerFlows(this.#partitionOf(replica), request, () => confirm({ partitions, deadlines, confirmMsMax: FLOWS_CONFIRM_MS }, request, replica));
   }
 
   /** Applies the length limit of an AMQP queue to a new batch. @throws QuireError QUEUE_FULL, and as `dispatcher` */

@@ -38,6 +38,7 @@ export function sumReports(group: number, reports: readonly QueueReport[]): Queu
     group,
     waiting: sum((report) => report.waiting),
     delayed: sum((report) => report.delayed),
+    blocked: sum((report) => report.blocked),
     running: sum((report) => report.running),
     retrying: sum((report) => report.retrying),
     dead: sum((report) => report.dead),

@@ -7,6 +7,7 @@ import type { EncodedResults } from "../../base/queues/job-results.js";
 import type { PrioritySet } from "../../base/queues/priority-share.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { DecodedRecord } from "../formats/record-codec.js";
+import type { FlowAnswer, FlowKind, FlowRequest } from "./flows/flows-port.js";
 import type { Totals } from "./state/group-state.js";
 import type { DeadReason } from "./state/queue-steps.js";
 
@@ -134,6 +135,8 @@ export interface QueueReport extends Readonly<Record<JobState, number>> {
   readonly partitions: readonly number[];
   /** The records that the filter of the group has not decided on yet. No state counts them. Brokers of earlier releases leave it out. */
   readonly unfiltered?: number;
+  /** Those of the delayed jobs that wait for children. */
+  readonly blocked?: number;
   /** The number of waiting jobs of each priority, from 0. */
   readonly waitingByPriority: readonly number[];
   /** The time since which the oldest waiting job has been due. */
@@ -163,7 +166,7 @@ export interface PartitionRequests extends AmqpRequests {
   /** With `filterVersion`, the request fails with NOT_READY until the partition has that version of the filter or a later one. */
   begin(request: { readonly filterVersion?: number }): null;
   settle(request: Omit<Settlement, "partition">): Verdict;
-  list(request: { readonly state: JobState; readonly from: number; readonly countMax: number }): readonly ListedJob[];
+  list(request: { readonly state: JobState | "blocked"; readonly from: number; readonly countMax: number }): readonly ListedJob[];
   cancel(request: { readonly offset?: number; readonly jobId?: string }): { readonly offset: number; readonly wasRunning: boolean } | null;
   /** Answers whether the job was waiting. */
   reschedule(request: { readonly offset?: number; readonly jobId?: string; readonly delayMs: number; readonly deliverAtMs: number }): boolean;
@@ -218,6 +221,7 @@ export interface QueueCluster {
   routeDeadLetters(queue: ServedQueue, letters: readonly ExchangeLetter[]): Promise<ReadonlyMap<number, QuireError>>;
   /** Appends records to the dead-letter topic of a group, and creates the topic if it is missing. */
   writeDeadLetters(group: QueueGroupInfo, partition: number, records: readonly Omit<DecodedRecord, "timestampDeltaMs">[]): Promise<void>;
+  askFlows<Kind extends FlowKind>(request: FlowRequest<Kind> & { readonly kind: Kind }): Promise<FlowAnswer<Kind>>;
   /** Deletes the AMQP queue of a group, because nobody has used it for the time of `x-expires`. */
   expireQueue(group: QueueGroupInfo): Promise<void>;
   /** Asks the controller for shares of the group's limits. */

@@ -26,7 +26,7 @@ import { type Admission, type PendingBatch, SequenceCheck } from "../producers/s
 import type { IndexedBatch, JobIntake } from "../queues/leader/job-intake.js";
 import type { LocalQueues } from "../queues/local-queues.js";
 import type { Reservation } from "../queues/message-limits/length-admission.js";
-import { checkTransactional } from "../transactions/check-transactional.js";
+import { checkNoFlows, checkTransactional } from "../transactions/check-transactional.js";
 import type { LocalTransactions } from "../transactions/local-transactions.js";
 import type { AdmittedTransaction } from "../transactions/transactions-port.js";
 import { checkBatch, checkOnlyValuesLarge, omitsLargestTimestamp } from "./check-batch.js";
@@ -171,6 +171,7 @@ const withDuplicates = (result: ProduceResult, duplicates: readonly Duplicate[] 
 function admit(options: ProduceOptions, request: ProduceRequest, transaction: AdmittedTransaction | undefined): Admitted {
   const { partitions } = options;
   if (request.isTransactional === true) checkTransactional(request);
+  else checkNoFlows(request);
   // Sequences and job ids can be checked only after all entries of earlier leaders are applied.
   const { topic, replica } = request.batch.producerId === 0 && request.jobs === undefined ? partitions.leading(request) : partitions.serving(request);
   if (request.ifTerm !== undefined && request.ifTerm !== replica.term) {

@@ -1,6 +1,7 @@
 import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
 import { QuireError } from "../../base/errors.js";
 import type { LeasedJobsMessage, LeaseMessage } from "../../wire/messages/queue-messages.js";
+import type { ChildrenReader } from "../flow/children-reader.js";
 import type { Serializer } from "../shared/serializers.js";
 import { HeldLease, type LeaseOwner, type LeaseSource } from "./held-lease.js";
 import type { Job } from "./job.js";
@@ -12,6 +13,7 @@ export interface HeldJobsParts {
   readonly leaseMs: number;
   readonly serializer: Serializer<unknown>;
   readonly isTransactional: boolean;
+  readonly children: ChildrenReader;
   readonly runner: JobRunner;
   readonly results: ResultSender;
   readonly sourceOf: (partition: number) => LeaseSource | undefined;
@@ -100,6 +102,10 @@ export class HeldJobs implements LeaseOwner {
       }
     }
     if (this.#reminding.size > 0) this.#reminding.clear();
+  }
+
+  get children(): ChildrenReader {
+    return this.#parts.children;
   }
 
   onProgress(job: Job<unknown>): void {

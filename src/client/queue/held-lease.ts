@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.js";
 import { RecordsCursor } from "../../wire/codecs/records-codec.js";
 import type { LeaseMessage } from "../../wire/messages/queue-messages.js";
+import type { ChildrenReader } from "../flow/children-reader.js";
 import { BodyCopier } from "../read/received-record.js";
 import type { Serializer } from "../shared/serializers.js";
 import type { Freshness } from "./block-watch.js";
@@ -11,6 +12,7 @@ export interface LeaseOwner {
   readonly topic: string;
   readonly serializer: Serializer<unknown>;
   readonly isTransactional: boolean;
+  readonly children: ChildrenReader;
   onProgress(job: Job<unknown>): void;
   /** Called when the cluster has answered the results of all jobs, or they are dropped. */
   onEnded(lease: HeldLease): void;
@@ -70,6 +72,10 @@ export class HeldLease {
 
   get isTransactional(): boolean {
     return this.#owner.isTransactional;
+  }
+
+  get children(): ChildrenReader {
+    return this.#owner.children;
   }
 
   get stages(): readonly Stage[] {

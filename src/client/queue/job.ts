@@ -1,6 +1,8 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import type { RecordsCursor } from "../../wire/codecs/records-codec.js";
+import type { ChildrenReader } from "../flow/children-reader.js";
+import type { ChildJob } from "../flow/flow-description.js";
 import { checkNumber, refuse } from "../options/option-checks.js";
 import { type BodyCopier, ReceivedRecord } from "../read/received-record.js";
 import type { Serializer } from "../shared/serializers.js";
@@ -117,6 +119,11 @@ export class Job<Value> extends ReceivedRecord<Value> {
     this.chosen = { outcome: "deadLetter", error: String(reason) };
   }
 
+  /** Returns the children of a job in a flow with their results, in the order in which they were sent. Other jobs have none. */
+  children<Result = unknown>(): Promise<readonly ChildJob<Result>[]> {
+    return this.lease.children.read(this) as Promise<ChildJob<Result>[]>;
+  }
+
   /** Tells operators and listeners how far the job is, from 0 to 1. @throws QuireError INVALID_SETTING */
   progress(part: number): void {
     if (typeof part !== "number" || !(part >= 0 && part <= 1)) refuse("progress", `progress is ${part}; use a number from 0 to 1`);
@@ -163,6 +170,7 @@ export interface JobLease {
   readonly partition: number;
   readonly id: number;
   readonly isTransactional: boolean;
+  readonly children: ChildrenReader;
   readonly wantsResults: boolean;
   onProgress(job: Job<unknown>): void;
 }

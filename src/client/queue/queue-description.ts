@@ -29,6 +29,8 @@ export interface QueueDescription extends QueueSummary {
   /** Jobs that are due, and wait for a worker or for their key. */
   readonly waiting: number;
   readonly delayed: number;
+  /** Those of the delayed jobs that wait for their children. */
+  readonly blocked: number;
   /** Jobs that workers hold, including the few that they have fetched in advance. */
   readonly running: number;
   /** Jobs that wait for the time of their next attempt. */

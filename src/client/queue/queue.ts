@@ -4,6 +4,7 @@ import { JOB_STATE_NAMES, type QueueMessage } from "../../wire/messages/queue-me
 import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
+import { type FlowDescription, flowDescription } from "../flow/flow-description.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { jobOptionsOf, type SendJobOptions } from "../produce/send-job-options.js";
 import { configureQueue, type QueueConfiguration } from "./configure-queue.js";
@@ -86,7 +87,7 @@ export class Queue {
   }
 
   /** Returns the first `limit` jobs in a state (default 100), sorted by partition and offset. */
-  async jobs(state: JobState, options: CallLimits & { readonly limit?: number } = {}): Promise<readonly JobDescription[]> {
+  async jobs(state: JobState | "blocked", options: CallLimits & { readonly limit?: number } = {}): Promise<readonly JobDescription[]> {
     checkNames("jobs", options, [...LIMIT_NAMES, "limit"]);
     if (!JOB_STATE_NAMES.includes(state)) refuse("state", `state is ${JSON.stringify(state)}; use one of ${JOB_STATE_NAMES.join(", ")}`);
     const limit = checkNumber("limit", options.limit ?? COUNT.value, COUNT);
@@ -139,6 +140,11 @@ export class Queue {
   /** Removes dead letters from the group, which also frees the keys that they hold. Returns their number. Their copies in the dead-letter topic stay. */
   discardDead(jobs: "all" | readonly JobPlace[], limits: CallLimits = {}): Promise<number> {
     return this.#resolve(jobs, true, limits);
+  }
+
+  /** Returns the whole flow that a job belongs to, from its root. Undefined if the job is in no flow, or is finished and no longer kept. */
+  async flow(job: JobPlace, limits: CallLimits = {}): Promise<FlowDescription | undefined> {
+    return flowDescription((await this.#calls.callUpgraded(queueService.GetFlow, { topic: this.topic, ...placeOf(job) }, limits)).jobs);
   }
 
   /** Resolves when the brokers report what happens to the jobs. Close the result, or leave its loop, when it is no longer needed. */

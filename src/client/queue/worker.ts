@@ -5,6 +5,7 @@ import type { WorkResponse } from "../../wire/messages/queue-messages.js";
 import { isRefusal } from "../access/refusal.js";
 import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
+import { ChildrenReader } from "../flow/children-reader.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import { checkNames, checkNumber } from "../options/option-checks.js";
 import { calendarOf } from "../shared/calendar-of.js";
@@ -110,6 +111,7 @@ export class Worker implements AsyncDisposable {
       isTransactional: options.isTransactional,
       runner: this.#runner,
       results: this.#results,
+      children: new ChildrenReader(topic, metadata, ports.clock),
       sourceOf: toLeader,
       onProgress: () => this.#flushSoon(),
     });

@@ -62,6 +62,10 @@ export class RecordPlacer {
       previous = record;
     }
     if (participants.size > transactionLimits.participants) throw tooManyPartitions(participants.size);
+    for (const { flow } of records) {
+      if (flow !== undefined && cache.featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(cache.featureLevel, "flows");
+      flow?.link(this.#random.uuid());
+    }
     if (isReady && !this.#claimIds(records)) return "later";
     return isReady ? this.#admit(participants) : "leaderless";
   }

@@ -27,7 +27,9 @@ export class StagedRecord implements OutgoingRecord {
   readonly key: Uint8Array | undefined;
   headers: readonly HeaderContent[];
   readonly timestampMs: number;
-  readonly job: JobOptions | undefined;
+  job: JobOptions | undefined;
+  /** Set for the root of a flow. */
+  declare flow?: { link(flowId: string): void };
   /** The partition that the program has chosen, if any. */
   readonly chosenPartition: number | undefined;
   /** Its position in the latest attempt to commit. */

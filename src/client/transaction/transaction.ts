@@ -1,6 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { limits, MIB } from "../../base/limits.js";
 import { shown } from "../../base/shown.js";
+import { type Flow, FlowPlan } from "../flow/flow-plan.js";
 import { isThenable } from "../handlers/handler.js";
 import { checkNames, refuse } from "../options/option-checks.js";
 import { recordSize } from "../produce/record-size.js";
@@ -45,6 +46,26 @@ export class Transaction {
     checkTopic(topic);
     checkNames("tx.send", options, NAMES);
     this.add(topic.name, topic.prepare(value, options), topic.clusterId, topic.recordBytesMax);
+  }
+
+  /** Adds the records of a flow, like `Quire.sendFlow`. If it throws, it has added none. @throws QuireError the errors of `send` */
+  sendFlow(flow: Flow): void {
+    this.addFlow(flow);
+  }
+
+  /** @internal */
+  addFlow(flow: Flow): FlowPlan {
+    const [count, bytes] = [this.records.length, this.bytes];
+    try {
+      return new FlowPlan(flow, (topic, value, options) => {
+        this.send(topic, value, options);
+        return this.records.at(-1) as StagedRecord;
+      });
+    } catch (thrown) {
+      for (const record of this.records.splice(count)) record.release();
+      this.bytes = bytes;
+      throw thrown;
+    }
   }
 
   /** Adds a tombstone, like `Topic.sendTombstone`. @throws QuireError the errors of `send` */

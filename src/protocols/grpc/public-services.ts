@@ -57,6 +57,7 @@ import * as mqtt from "./mqtt-service.js";
 import * as operations from "./operations/operations-service.js";
 import { planMoves } from "./operations/plan-moves.js";
 import { ProduceStream } from "./produce-stream.js";
+import { getChildren, getFlow } from "./queues/flow-calls.js";
 import { cancelJob, listJobs, resolveDeadLetters } from "./queues/job-admin.js";
 import { JobStream } from "./queues/job-stream.js";
 import * as queues from "./queues/queue-admin.js";
@@ -179,6 +180,8 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     CancelJob: writes(APPEND_MS, cancelJob),
     RescheduleJob: writes(APPEND_MS, rescheduleJob),
     ResolveDeadLetters: writes(ADMIN_MS, resolveDeadLetters),
+    GetChildren: reads(ADMIN_MS, getChildren),
+    GetFlow: reads(ADMIN_MS, getFlow),
     SetSchedule: writes(ADMIN_MS, setSchedule),
     ListSchedules: reads(LOOKUP_MS, listSchedules),
     DeleteSchedule: writes(ADMIN_MS, deleteSchedule),

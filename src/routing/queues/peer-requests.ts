@@ -1,9 +1,11 @@
 /** The requests about queue groups that brokers send each other. They are plain data, and travel as JSON. */
+
 import { unreachable } from "../../base/assert.js";
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError, type Reason, toQuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
 import type { PrioritySet } from "../../base/queues/priority-share.js";
+import type { FlowAnswer, FlowKind, FlowRequest } from "../../broker/queues/flows/flows-port.js";
 import type { LocalQueue } from "../../broker/queues/local-queue.js";
 import { answerRequest } from "../../broker/queues/partition-requests.js";
 import { reportOf } from "../../broker/queues/queue-report.js";
@@ -23,6 +25,7 @@ interface PeerRequests {
   borrow(request: { readonly group: number; readonly demands: readonly Demand[] }): readonly Loan[];
   /** For the leader of these partitions. */
   partitions(request: { readonly requests: readonly PartitionRequest[] }): readonly Outcome[];
+  flows(request: { readonly request: FlowRequest }): FlowAnswer<FlowKind>;
   /** For any broker, about the partitions that it leads. It first waits until its `QueuesView` has `versionMin`, which earlier releases ignore. */
   report(request: { readonly groups: readonly number[]; readonly versionMin?: number }): readonly QueueReport[];
   /** Returns the priorities of the available jobs, as soon as there are any or `waitMs` has passed. */
@@ -56,6 +59,8 @@ export async function answerPeer(routing: Routing, request: PeerRequest, context
       for (const queue of queues.all) if (request.groups.includes(queue.info.id)) reports.push(await reportOf(queue));
       return reports;
     }
+    case "flows":
+      return await queues.answerFlows(request.request);
     case "peek":
       return await peek(routing, queues.queue(request.group), request.waitMs, context.signal);
     case "take":

@@ -13,8 +13,10 @@ import { append, type PlainRecord } from "../append.js";
 import type { Routing } from "../routing.js";
 import { ownSessionCall } from "../streams/own-session-call.js";
 import { createTopic } from "../topics.js";
+import { askFlows } from "./flows.js";
 import { askController } from "./peer-requests.js";
 
+const FLOWS_MS = 3_000;
 const WRITE_MS = 10_000;
 
 /** Lets the queue groups of this broker reach the rest of the cluster. */
@@ -29,6 +31,7 @@ export const queueCluster = (routing: Routing, codec: RecordCodec): QueueCluster
     const partition = origin % (routing.view.topic(topic)?.partitions ?? 1);
     await append(routing, { topic, partition, acks: "quorum", batch, records }, ownCall(countdown(routing.clock, WRITE_MS)));
   },
+  askFlows: (request) => askFlows(routing, request, ownCall(countdown(routing.clock, FLOWS_MS))),
   async expireQueue({ id, topic }) {
     const queue = routing.view.amqp.queuesOfTopic(topic).find(({ group }) => group === id);
     const call = { ...ownSessionCall(), remainingMs: countdown(routing.clock, WRITE_MS) };

@@ -34,6 +34,11 @@ export type RescheduleJobRequest = GeneratedMessage<"RescheduleJobRequest">;
 export type RescheduleJobResponse = GeneratedMessage<"RescheduleJobResponse">;
 export type ResolveDeadLettersRequest = GeneratedMessage<"ResolveDeadLettersRequest">;
 export type ResolveDeadLettersResponse = GeneratedMessage<"ResolveDeadLettersResponse">;
+export type GetChildrenRequest = GeneratedMessage<"GetChildrenRequest">;
+export type GetChildrenResponse = GeneratedMessage<"GetChildrenResponse">;
+export type GetFlowRequest = GeneratedMessage<"GetFlowRequest">;
+export type GetFlowResponse = GeneratedMessage<"GetFlowResponse">;
+export type FlowJobMessage = GeneratedMessage<"FlowJob">;
 export type SetScheduleRequest = GeneratedMessage<"SetScheduleRequest">;
 export type SetScheduleResponse = GeneratedMessage<"SetScheduleResponse">;
 export type ListSchedulesRequest = GeneratedMessage<"ListSchedulesRequest">;
@@ -51,5 +56,5 @@ export type ScheduleMessage = GeneratedMessage<"Schedule">;
 
 /** The position of each name is its number in the protocol. */
 export const OUTCOMES = ["done", "fail", "retry", "deadLetter", "release", "progress"] as const;
-export const JOB_STATE_NAMES = ["waiting", "delayed", "running", "retrying", "dead"] as const;
+export const JOB_STATE_NAMES = ["waiting", "delayed", "running", "retrying", "dead", "blocked"] as const;
 export const JOB_EVENT_KINDS = [undefined, "waiting", "started", "progress", "done", "failed", "lost", "dead", "expired", "cancelled", "duplicate"] as const;

@@ -1,17 +1,19 @@
 import { queueLimits } from "../../../base/limits.js";
-import type { Timer } from "../../../base/ports.js";
 import { type PrioritySet, PriorityShare, STRICT_PRIORITIES } from "../../../base/queues/priority-share.js";
 import { readableOffset } from "../../readable-range.js";
 import { Consumers } from "../consumers/consumers.js";
+import type { FlowState } from "../flows/flow-state.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import { MessageLimits } from "../message-limits/message-limits.js";
 import type { Taker } from "../queues-port.js";
 import type { Finish, GroupState } from "../state/group-state.js";
 import type { GroupObserver } from "../state/group-steps.js";
 import type { Lease } from "../state/lease.js";
+import type { Mark } from "../state/marks.js";
 import type { TriedJob } from "../state/tried-jobs.js";
 import { DeadLetterWriter } from "./dead-letter-writer.js";
 import type { Allowance, DispatcherGroup } from "./dispatcher-group.js";
+import { DueTimer } from "./due-timer.js";
 import { expiresByItself } from "./expires-by-itself.js";
 import { GroupLeases, type GroupLeasesParts } from "./group-leases.js";
 import { JobCounter } from "./job-counter.js";
@@ -39,10 +41,6 @@ export interface DispatcherOwner extends DispatcherGroup {
 
 /** A dispatcher first looks for jobs for up to this time, so that it does not begin with low priorities while higher ones are unknown to it. */
 const FIRST_LOOK_MS = 100;
-/** The timer for due jobs is set for at most this time, because cluster time may be corrected. */
-const TIMER_MS_MAX = 1_000;
-/** The timer fires at most once in each such period. Otherwise, many due jobs would cause a small lease for each partition in every millisecond. */
-const TIMER_STEP_MS = 10;
 /** The maximum number of finished jobs that one call to `pick` passes over. */
 const DROPPED_MAX = 10_000;
 
@@ -72,10 +70,9 @@ export class Dispatcher implements GroupObserver {
   /** Undefined if they must be built again. */
   #queue: { readonly lanes: JobLanes; readonly finder: JobFinder } | undefined;
   #lookUntilMs: number;
-  #timer: { readonly dueMs: number; readonly timer: Timer } | undefined;
-  /** The time at which the timer has last fired. */
-  #timedMs = 0;
+  readonly #timer: DueTimer;
   readonly #wakeWhenDue = (): void => this.wake();
+  #flows: FlowState | undefined;
   #isWoken = false;
   #hasFoundAll = false;
   #isClosed = false;
@@ -85,6 +82,7 @@ export class Dispatcher implements GroupObserver {
     this.group = group;
     this.state = state;
     this.totalsAtStart = { ...state.totals };
+    this.#timer = new DueTimer(partition.services.clock, this.#wakeWhenDue);
     this.#loader = new JobLoader(partition, state, () => this.wake());
     this.filter = new JobFilter({ partition, group, state, loader: this.#loader, wake: () => this.wake() });
     this.#events = new JobEvents(partition, this.#loader.excerpts, group.watchers, this.filter);
@@ -163,6 +161,7 @@ export class Dispatcher implements GroupObserver {
     this.#isWoken = false;
     if (this.#isClosed) return;
     this.#hasFoundAll = false;
+    this.#flows = this.partition.state.flows;
     this.consumers?.advanced();
     if (this.filter.update()) this.#queue = undefined;
     if (this.limits?.update() === true) this.#queue = undefined;
@@ -186,7 +185,7 @@ export class Dispatcher implements GroupObserver {
     if ((next === "done" && !this.filter.isBehind) || services.clock.monotonicMs() >= this.#lookUntilMs) this.#lookUntilMs = 0;
     // Due jobs may wait for the read, which wakes the dispatcher. A timer would fire every millisecond until then.
     if (typeof next === "number" && lanes.nextDueMs <= nowMs) return;
-    if (services.clock.calendar === undefined) this.#setTimer(lanes.nextDueMs, nowMs);
+    if (services.clock.calendar === undefined) this.#timer.set(lanes.nextDueMs, nowMs);
     else services.clock.calendar.wakeAt(Math.min(lanes.nextDueMs, finder.farFirstMs), this.#wakeWhenDue);
   }
 
@@ -260,7 +259,7 @@ export class Dispatcher implements GroupObserver {
   close(): void {
     this.#isClosed = true;
     this.#queue = undefined;
-    this.#timer?.timer.cancel();
+    this.#timer.cancel();
     this.partition.services.clock.calendar?.wakeAt(Number.POSITIVE_INFINITY, this.#wakeWhenDue);
     this.filter.close();
     this.#loader.close();
@@ -297,6 +296,16 @@ export class Dispatcher implements GroupObserver {
     this.counter.noteWaiting(job);
     this.#events.add("waiting", offset, { attempt, dueMs });
     if (this.#queue !== undefined) addTried(this.#queue.lanes, offset, job);
+    this.wake();
+  }
+
+  /** The children of a job have passed. */
+  unblocked(offset: number, mark: Mark | undefined): void {
+    if (this.#queue === undefined || !this.state.isWaiting(offset)) return;
+    const job = this.state.tried.get(offset);
+    if (job === undefined && mark !== undefined) this.#queue.finder.unblocked(mark);
+    else if (job !== undefined) addTried(this.#queue.lanes, offset, job);
+    else this.cleared();
     this.wake();
   }
 
@@ -359,12 +368,16 @@ export class Dispatcher implements GroupObserver {
       addTried(lanes, offset, job);
       return "dropped";
     }
+    const inFlow = this.#flows?.jobs.get(offset);
+    // A parent that was retried or rescheduled returns when its children have passed.
+    if (inFlow !== undefined && inFlow.unmet > 0) return "dropped";
     const batch = this.#loader.find(offset);
     if (batch === undefined) {
       this.#loader.load(offset, "next", lanes);
       return "unread";
     }
     const at = batch.positionOf(offset);
+    if (inFlow?.link.parent != null) draft.wantsResults = true;
     const expiresMs = job?.mayExpire === false || this.limits !== undefined ? 0 : (batch.job(at)?.expiresMs ?? 0);
     if (this.#isUnfit(offset, batch.problem(at), expiresMs !== 0 && expiresMs <= nowMs)) return "dropped";
     if (job !== undefined && this.consumers === undefined && isSuspect(job, this.group.info.settings)) {
@@ -387,19 +400,6 @@ export class Dispatcher implements GroupObserver {
     else if (hasExpired) this.#unfit.expired(offset);
     else return false;
     return true;
-  }
-
-  #setTimer(dueMs: number, nowMs: number): void {
-    if (dueMs - nowMs > TIMER_MS_MAX || dueMs >= (this.#timer?.dueMs ?? Number.POSITIVE_INFINITY)) return;
-    this.#timer?.timer.cancel();
-    const nextStepMs = (Math.floor(Math.min(this.#timedMs, nowMs) / TIMER_STEP_MS) + 1) * TIMER_STEP_MS;
-    const atMs = Math.max(nowMs + 1, dueMs, nextStepMs);
-    const timer = this.partition.services.clock.after(atMs - nowMs, () => {
-      this.#timedMs = atMs;
-      this.#timer = undefined;
-      this.wake();
-    });
-    this.#timer = { dueMs, timer };
   }
 }
 

@@ -1,4 +1,5 @@
 import { queueLimits } from "../../../base/limits.js";
+import { blockedOffsets } from "../flows/flow-lookup.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { QueueReport } from "../queues-port.js";
 import type { GroupState } from "../state/group-state.js";
@@ -92,7 +93,7 @@ export class JobCounter {
       if (offset >= jobsEnd && offset < highWatermark && !leased.has(offset)) unfiltered -= 1;
       if (deadReason !== undefined) unwritten += 1;
       else if (leased.has(offset)) continue;
-      else if (dueMs > nowMs && isOnlyRescheduled(job)) moved += 1;
+      else if (state.flows?.blocked.has(offset) === true || (dueMs > nowMs && isOnlyRescheduled(job))) moved += 1;
       else if (dueMs > nowMs) retrying += 1;
       else {
         add(waitingByPriority, priority, 1);
@@ -106,6 +107,7 @@ export class JobCounter {
     return {
       waiting,
       delayed: delayed + moved,
+      blocked: blockedOffsets(state.flows, this.#state, { from: 0, to: jobsEnd }).length,
       running: leased.size,
       retrying,
       dead: dead.offsets.size + unwritten,

@@ -1,3 +1,5 @@
+import { firstPosition } from "../../formats/first-position.js";
+import { BLOCKED_MS } from "../flows/flow-job.js";
 import { type JobBatch, withRecord } from "../leader/job-batch.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
@@ -123,6 +125,16 @@ export class JobFinder {
     this.#addNear(nowMs);
   }
 
+  /** Adds a parent whose mark has got its due time, unless a search will still reach it. */
+  unblocked(mark: Mark): void {
+    const { offset, timeMs } = mark;
+    if (offset >= this.#marksNext || !this.#isNewJob(offset)) return;
+    const range = this.#far[firstPosition(this.#far.length, (at) => (this.#far[at] as FarRange).to > offset)];
+    if (range === undefined || offset < range.from || timeMs <= range.afterMs) return this.#addMarked(mark, timeMs);
+    range.firstMs = Math.min(range.firstMs, timeMs);
+    this.#farFirstMs = Math.min(this.#farFirstMs, timeMs);
+  }
+
   /** Adds the delayed jobs that will be due soon. */
   #addNear(nowMs: number): void {
     const horizonMs = horizonOf(nowMs);
@@ -133,7 +145,7 @@ export class JobFinder {
       range.afterMs = horizonMs;
       range.firstMs = Number.POSITIVE_INFINITY;
       this.#partition.state.marks.forEach(from, to, (mark) => {
-        if (!mark.isDelayed || mark.timeMs <= afterMs || !this.#isNewJob(mark.offset)) return;
+        if (!mark.isDelayed || mark.timeMs <= afterMs || mark.timeMs === BLOCKED_MS || !this.#isNewJob(mark.offset)) return;
         if (mark.timeMs <= horizonMs) this.#addMarked(mark, mark.timeMs);
         else range.firstMs = Math.min(range.firstMs, mark.timeMs);
       });
@@ -173,7 +185,7 @@ export class JobFinder {
         if (!mark.isDelayed && !this.#replayUntil(Math.min(mark.timeMs, nowMs))) this.#marksNext = mark.offset;
         else if (!mark.isDelayed) this.#addMarked(mark, 0);
         else if (mark.timeMs <= horizonMs) this.#addMarked(mark, this.#waitsUntil(mark.timeMs, nowMs));
-        else firstMs = Math.min(firstMs, mark.timeMs);
+        else if (mark.timeMs !== BLOCKED_MS) firstMs = Math.min(firstMs, mark.timeMs);
       });
       this.#budget -= count;
       this.#addFar({ from, to: this.#marksNext, marks: count, afterMs: horizonMs, firstMs });

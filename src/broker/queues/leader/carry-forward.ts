@@ -1,5 +1,7 @@
 /** Lets retention delete segments with records that queue groups still need, by copying these records to the end of the log under their original offsets. */
+
 import { KIB, MIB } from "../../../base/limits.js";
+import { flowLinkBytes } from "../../../base/queues/flow-link.js";
 import { EntryKind } from "../../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../../storage/log.js";
 import { type CarriedRecord, encodeCarried } from "../state/carried-entry.js";
@@ -115,7 +117,7 @@ async function carry(partition: LedQueuePartition, from: number, to: number): Pr
     const at = batch.positionOf(offset);
     const job = batch.job(at);
     records.push({ offset, baseTimestampMs: batch.baseTimestampMs(at), acceptedMs: batch.acceptedMs(at), job, bytes: Buffer.from(batch.slice(at, at)) });
-    bytes += RECORD_BYTES + batch.size(at) + (job?.jobId.length ?? 0);
+    bytes += RECORD_BYTES + batch.size(at) + (job?.jobId.length ?? 0) + (job?.flow === undefined ? 0 : flowLinkBytes(job.flow));
     if (bytes < ENTRY_BYTES) continue;
     await propose(partition, encodeCarried({ from: start, to: offset + 1 }, records));
     records = [];

@@ -98,7 +98,8 @@ export class AppendedBatch implements JobBatch {
         this.#jobs[job.position] = key === job.key ? job : { ...job, key };
       }
     }
-    this.bytes = BATCH_BYTES + this.#body.length + recordCount * RECORD_BYTES + jobs.length * OBJECT_BYTES;
+    const objects = jobs.reduce((sum, { flow }) => sum + (flow === undefined ? 1 : 2 + flow.children.length / 2), 0);
+    this.bytes = BATCH_BYTES + this.#body.length + recordCount * RECORD_BYTES + objects * OBJECT_BYTES;
   }
 
   positionOf(offset: number): number {

@@ -2,6 +2,7 @@ import { crc32 } from "../../../base/algorithms/crc32.js";
 import { murmur2 } from "../../../base/algorithms/murmur2.js";
 import { QuireError } from "../../../base/errors.js";
 import { limits, queueLimits } from "../../../base/limits.js";
+import { flowLimits } from "../../../base/queues/flow-link.js";
 import {
   type BatchJob,
   CLOCK_TOLERANCE_MS,
@@ -168,6 +169,9 @@ export class JobIntake {
       const message = `${topic}/${partition} has reached its limit of ${limit} ${what}; ${remedy}, or add partitions`;
       throw new QuireError("QUOTA_EXCEEDED", message, { details: { limit }, retryAfterMs: 1_000 });
     };
+    if ((state.flows?.bytes ?? 0) >= flowLimits.admittedBytes && jobs.some(({ flow }) => flow !== undefined)) {
+      refuse("bytes for flows", flowLimits.admittedBytes, "wait until some are finished, discard their dead letters");
+    }
     if (state.marks.offsets.size >= queueLimits.marksPerPartition && jobs.some(({ dueMs }) => dueMs !== 0)) {
       refuse("delayed records", queueLimits.marksPerPartition, "wait until some are finished");
     }

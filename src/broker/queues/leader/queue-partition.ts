@@ -6,6 +6,7 @@ import type { Replica } from "../../../replica/replica-ports.js";
 import { PartitionState } from "../../partition/partition-state.js";
 import { readableOffset } from "../../readable-range.js";
 import { Dispatcher, type DispatcherOwner } from "../dispatch/dispatcher.js";
+import { FlowRunner } from "../flows/flow-runner.js";
 import type { QueueServices } from "../queue-services.js";
 import type { HeldSchedule } from "../queues-port.js";
 import { QueueState } from "../state/queue-state.js";
@@ -51,6 +52,7 @@ export class QueuePartition implements LedQueuePartition {
   /** The number of steps of `reconcile` that are not applied yet. */
   #reconciling = 0;
   #readableOffset: number;
+  #flows: FlowRunner | undefined;
   #quietTicks = 0;
   #isClosed = false;
 
@@ -68,6 +70,7 @@ export class QueuePartition implements LedQueuePartition {
     this.#owner = owner;
     this.#sweeper = new Sweeper(this);
     this.#readableOffset = readableOffset(replica);
+    this.#runFlows();
     // The next leader would hand out the jobs of lingering grants again.
     this.#unwatch = replica.watch(
       () => this.#replicaChanged(),
@@ -125,6 +128,7 @@ export class QueuePartition implements LedQueuePartition {
       hasConsumers ||= consumers?.needsTicks === true;
     }
     if (++this.#quietTicks > QUIET_TICKS && this.#mayRest) return this.#owner.setTicking(this, hasConsumers);
+    this.#runFlows()?.tick();
     this.#sweeper.tick();
     for (const dispatcher of this.dispatchers.values()) {
       dispatcher.tick();
@@ -150,7 +154,7 @@ export class QueuePartition implements LedQueuePartition {
 
   get #mayRest(): boolean {
     const { marks, jobIds, pieces } = this.state;
-    if (this.dispatchers.size === 0 || marks.offsets.size + jobIds.size + pieces.length > 0) return false;
+    if (this.dispatchers.size === 0 || marks.offsets.size + jobIds.size + pieces.length > 0 || this.state.flows?.isEmpty === false) return false;
     return [...this.dispatchers.values()].every(({ mayRest }) => mayRest);
   }
 
@@ -171,6 +175,7 @@ export class QueuePartition implements LedQueuePartition {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#unwatch();
+    this.#flows?.close();
     for (const part of this.#schedules.values()) part.stop();
     for (const dispatcher of this.dispatchers.values()) dispatcher.close();
     const { topic, partition } = this;
@@ -179,6 +184,12 @@ export class QueuePartition implements LedQueuePartition {
     );
     this.batches.close();
     this.#owner.closed(this);
+  }
+
+  #runFlows(): FlowRunner | undefined {
+    const { flows } = this.state;
+    this.#flows ??= flows && new FlowRunner(this, this.dispatchers, flows);
+    return this.#flows;
   }
 
   #abandonmentOf(dispatcher: Dispatcher): Abandonment {
@@ -211,6 +222,7 @@ export class QueuePartition implements LedQueuePartition {
   #replicaChanged(): void {
     if (!this.isLed) return this.close();
     this.rouse();
+    this.#runFlows();
     const readable = readableOffset(this.replica);
     if (readable === this.#readableOffset) return;
     this.#readableOffset = readable;

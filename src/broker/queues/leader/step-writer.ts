@@ -3,6 +3,7 @@ import { KIB } from "../../../base/limits.js";
 import type { Clock, Timer } from "../../../base/ports.js";
 import { resultBytesOf } from "../../../base/queues/job-results.js";
 import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
+import { flowStepBytes } from "../flows/flows-port.js";
 import type { StepResult } from "../state/group-steps.js";
 import type { QueueState } from "../state/queue-state.js";
 import { encodeSteps, type QueueStep } from "../state/queue-steps.js";
@@ -32,6 +33,7 @@ const bytesAtMost = (step: QueueStep): number =>
   (step.kind === "grant" && step.retries !== undefined ? 80 : 32) * offsetsIn(step) +
   ("error" in step ? 6 * (step.error?.length ?? 0) : 0) +
   (step.kind === "settle" ? resultBytesOf(step) : 0) +
+  (step.kind === "flow-ends" ? flowStepBytes(step.ends) : 0) +
   256;
 
 /** Proposes the steps of one partition in order, many in one entry. A step fails only if the leadership ends. */

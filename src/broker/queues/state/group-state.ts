@@ -69,6 +69,8 @@ export class GroupState {
   filteredTo = 0;
   /** Present if the group serves an AMQP queue. */
   amqp: AmqpGroupState | undefined;
+  /** Called before a range is finished. */
+  onFinish: ((from: number, to: number, how: Finish) => void) | undefined;
   /** All records from this offset on are unfinished, so an append does not change the state. */
   #next: number;
   /** The unfinished records before `#next`. */
@@ -136,6 +138,7 @@ export class GroupState {
 
   /** Finishes the unfinished records of a range. The caller removes their leases and histories. */
   finish(from: number, to: number, how: Finish): void {
+    this.onFinish?.(from, to, how);
     this.totals[how] += this.omit(from, to);
   }
 

@@ -70,6 +70,20 @@ export class Marks {
     this.#pages = pages.concat(this.#pages.slice(at));
   }
 
+  /** Gives delayed records other due times, by offset. Returns their marks. */
+  retime(dueMs: ReadonlyMap<number, number>): Map<number, Mark> {
+    const changed = new Map<number, Mark>();
+    for (const offset of dueMs.keys()) {
+      if (changed.has(offset) || !this.offsets.has(offset)) continue;
+      const at = this.pageAt(offset);
+      const marks: Mark[] = [];
+      readPage(this.#pages[at] as MarkPage, 0, Number.POSITIVE_INFINITY, (mark) => marks.push({ ...mark, timeMs: dueMs.get(mark.offset) ?? mark.timeMs }));
+      for (const mark of marks) if (dueMs.has(mark.offset)) changed.set(mark.offset, mark);
+      this.#pages[at] = extended(undefined, marks);
+    }
+    return changed;
+  }
+
   write(writer: ByteWriter): void {
     this.offsets.write(writer);
     writer.number(this.#pages.length);

@@ -8,6 +8,7 @@ import { decodeJobIndex } from "../../formats/job-index.js";
 import type { ModuleState, ModuleStates } from "../../partition/partition-module.js";
 import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
 import type { JobsProgress } from "../../transactions/transactions-port.js";
+import { FlowState, firstDueMs } from "../flows/flow-state.js";
 import { discardAbandoned } from "./abandoned-jobs.js";
 import { AmqpGroupState, type AmqpStep } from "./amqp-group-state.js";
 import { decodeCarriedRange } from "./carried-entry.js";
@@ -73,6 +74,11 @@ export class QueueState implements ModuleState {
   get isEmpty(): boolean {
     if (!this.idEffects.isEmpty) return false;
     return this.#newestGroup + this.#schedulesVersion + this.#carriedTo === 0 && this.marks.offsets.size + this.jobIds.size + this.occurrences.size === 0;
+  }
+
+  /** Undefined until the partition gets a job of a flow. */
+  get flows(): FlowState | undefined {
+    return this.#states?.find(FlowState);
   }
 
   get newestGroup(): number {
@@ -156,6 +162,7 @@ export class QueueState implements ModuleState {
   /** Forgets aborted or removed records. No group has begun them, because groups wait for open transactions like all readers. */
   omit(from: number, to: number): void {
     for (const group of this.groups.values()) group.omit(from, to);
+    this.flows?.remove(from, to);
     if (this.marks.offsets.next(from) < to) this.marks.sweep(from, to, () => false);
   }
 
@@ -198,7 +205,7 @@ export class QueueState implements ModuleState {
     this.marks.read(reader);
     this.jobIds.read(reader);
     this.idEffects = new IdEffects(saved.idEffects);
-    for (const id of saved.groups) this.groups.set(id, GroupState.read(reader));
+    for (const id of saved.groups) this.#addGroup(id, GroupState.read(reader));
   }
 
   clear(): void {
@@ -213,20 +220,28 @@ export class QueueState implements ModuleState {
     this.#pieces = [];
   }
 
+  #addGroup(id: number, group: GroupState): void {
+    group.onFinish = (from, to, how) => how !== "done" && this.flows?.failing(id, group, from, to, how);
+    this.groups.set(id, group);
+  }
+
   get #compactedTo(): number {
     return this.#states?.find(ChunkDirectory)?.compactedTo ?? 0;
   }
 
   #applyIndex(entry: Frame, index: Buffer): void {
-    const { baseOffset, acceptedTimeMs } = entry;
+    const { baseOffset, acceptedTimeMs, isTransactional } = entry;
     const { occurrence, jobs } = decodeJobIndex(index);
     if (occurrence !== undefined) this.occurrences.set(occurrence.scheduleId, occurrence.timeMs);
     const marksUndelayed = this.marks.offsets.size < UNDELAYED_MARKS_MAX;
     const marks: Mark[] = [];
-    for (const { position, priority, dueMs, expiresMs, key, tenant, jobId, uniqueUntilMs, isDuplicate } of jobs) {
+    for (const job of jobs) {
+      const { position, priority, expiresMs, key, tenant, jobId, uniqueUntilMs, isDuplicate, flow } = job;
       if (isDuplicate) continue;
       const offset = baseOffset + position;
       if (jobId !== "") this.jobIds.add(jobId, offset, uniqueUntilMs);
+      if (flow !== undefined) this.#states?.stateOf(FlowState).append(offset, flow, job, !isTransactional);
+      const dueMs = firstDueMs(job);
       if (dueMs === 0 && !(marksUndelayed && priority + expiresMs > 0)) continue;
       marks.push({ offset, priority, isDelayed: dueMs !== 0, timeMs: dueMs || acceptedTimeMs, expiresMs, key, tenant });
     }
@@ -288,11 +303,18 @@ export class QueueState implements ModuleState {
       case "leave":
       case "horizon":
         return this.#applyAmqp(step);
+      case "flow-ends":
+      case "flow-forget":
+        this.flows?.applyStep(step, this.marks);
+        return undefined;
       case "abandon":
         return this.#abandon({ ...step, to: Math.min(step.to, nextOffset) });
       default: {
         const group = this.groups.get(step.group);
-        return group === undefined ? { ...noResult(), refused: "offsets" in step ? [...(step.offsets ?? [])] : [] } : stepsOf(step.group, group).apply(step);
+        if (group === undefined) return { ...noResult(), refused: "offsets" in step ? [...(step.offsets ?? [])] : [] };
+        const result = stepsOf(step.group, group).apply(step);
+        this.flows?.stepped(step, result);
+        return result;
       }
     }
   }
@@ -331,7 +353,7 @@ export class QueueState implements ModuleState {
     }
     this.idEffects.begin(group);
     this.jobIds.resetLookups();
-    this.groups.set(id, group);
+    this.#addGroup(id, group);
     this.#newestGroup = id;
   }
 

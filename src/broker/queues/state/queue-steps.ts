@@ -7,6 +7,7 @@ import type { EncodedResults } from "../../../base/queues/job-results.js";
 import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
 import { checkVersion } from "../../formats/job-index.js";
+import type { FlowStep } from "../flows/flow-steps.js";
 import type { AmqpStep } from "./amqp-group-state.js";
 import type { OwnRetries } from "./own-retries.js";
 
@@ -147,6 +148,7 @@ export interface AbandonStep {
 
 export type QueueStep =
   | GroupStep
+  | FlowStep
   | AbandonStep
   | AmqpStep
   /** Sets `GroupState.unusedSinceMs` and `unusedUntilMs`. From feature level 9 on. */

@@ -2,6 +2,7 @@ import { QuireError } from "../../../base/errors.js";
 import { type NodeId, offset } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { NoAnswerError } from "../../../base/no-answer-error.js";
+import { jobFeaturesBytes } from "../../../base/queues/job-options.js";
 import { Acks } from "../../../base/records/record-batch.js";
 import { isLarge } from "../../../base/topics/size-limits.js";
 import type { ProduceRequest as LocalProduceRequest } from "../../../broker/data-plane-port.js";
@@ -93,7 +94,7 @@ class RelayStream {
     const batches: Init<ProduceBatch>[] = [];
     let bytes = 0;
     for (const [correlationId, { topic, partition, acks, timeoutMs, batch, jobs = [] }] of this.#unsent) {
-      const size = BATCH_BYTES + batch.body.length + jobs.length * JOB_BYTES;
+      const size = BATCH_BYTES + batch.body.length + jobs.reduce((sum, { options }) => sum + JOB_BYTES + (options == null ? 0 : jobFeaturesBytes(options)), 0);
       if (batches.length > 0 && bytes + size > limits.sharedMessageBytes) break;
       this.#unsent.delete(correlationId);
       batches.push({ correlationId, topic, partition, acks: Acks[acks], timeoutMs, batch, jobs });

@@ -139,6 +139,9 @@ const QueueService = {
   CancelJob: { needs: (queue) => onQueue("alter", queue), change: whole },
   RescheduleJob: { needs: (queue) => onQueue("alter", queue), change: whole },
   ResolveDeadLetters: { needs: (queue) => onQueue("alter", queue), change: whole },
+  GetChildren: { needs: ({ topic }) => [onTopic("read", topic)] },
+  // The handler leaves out the jobs that the user may not list.
+  GetFlow: { needs: ({ topic }) => [onTopic("read", topic)] },
   SetSchedule: {
     needs: ({ schedule }) => [onTopic("write", schedule?.topic ?? "")],
     change: ({ schedule }) => ({ topic: schedule?.topic, name: schedule?.name, cron: schedule?.cron, everyMs: schedule?.everyMs }),

@@ -36,6 +36,8 @@ export function toAskQueues(request: PeerRequest, lookup: Lookup): Permission[] 
       return request.requests.flatMap((each) => toAskPartition(each, lookup));
     case "report":
       return request.groups.filter((id) => lookup.queues.view.group(id) !== undefined).flatMap((id) => onQueue("describe", queueOf(lookup, id)));
+    case "flows":
+      return request.request.kind === "view" || request.request.kind === "children" ? [onTopic("read", request.request.topic)] : BROKERS_ONLY;
     case "peek":
     case "take":
       return onQueue("read", queueOf(lookup, request.group));

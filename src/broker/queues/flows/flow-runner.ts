@@ -1,0 +1,157 @@
+import { MIB, queueLimits } from "../../../base/limits.js";
+import type { FlowRelative } from "../../../base/queues/flow-link.js";
+import { isUntouchedCopy } from "../../copies/state/is-untouched-copy.js";
+import type { Dispatcher } from "../dispatch/dispatcher.js";
+import { expiresByItself } from "../dispatch/expires-by-itself.js";
+import type { LedQueuePartition } from "../leader/led-partition.js";
+import type { Mark } from "../state/marks.js";
+import type { GroupStep } from "../state/queue-steps.js";
+import { FlowAudit } from "./flow-audit.js";
+import { type FlowJob, type JobEnd, verdictOf } from "./flow-job.js";
+import { endOf, isCommitted, mayRun } from "./flow-lookup.js";
+import { FlowReporter } from "./flow-reporter.js";
+import type { FlowObserver, FlowState } from "./flow-state.js";
+
+const JOBS_PER_SLICE = 2_000;
+/** A job that nobody needs is kept for at least this time, because a backup may have captured its parent just before the report. */
+const KEPT_MS_MIN = 10_000;
+/** Beyond that time, such jobs are kept for operators. */
+const KEPT_MS_MAX = 86_400_000;
+const KEPT_BYTES = 2 * MIB;
+
+/** Runs the flows of one partition that this broker leads: reports children, ends the parents of failed ones, and forgets old jobs. */
+export class FlowRunner implements FlowObserver {
+  readonly #partition: LedQueuePartition;
+  readonly #dispatchers: ReadonlyMap<number, Dispatcher>;
+  readonly #flows: FlowState;
+  readonly #reporter: FlowReporter;
+  readonly #audit: FlowAudit;
+  readonly #changed = new Set<FlowJob>();
+  /** The jobs that nobody needs, oldest first. */
+  readonly #unneeded = new Map<FlowJob, { readonly sinceMs: number; readonly bytes: number }>();
+  #unneededBytes = 0;
+  /** The parents with a step that ends them and is not applied yet. */
+  readonly #ending = new Set<FlowJob>();
+  /** The offset at which the search for unannounced changes continues, such as those of groups and retention. */
+  #next = 0;
+
+  constructor(partition: LedQueuePartition, dispatchers: ReadonlyMap<number, Dispatcher>, flows: FlowState) {
+    this.#partition = partition;
+    this.#dispatchers = dispatchers;
+    this.#flows = flows;
+    this.#reporter = new FlowReporter(partition, (job) => this.changed(job));
+    this.#audit = new FlowAudit(partition, flows, (job) => this.#endParent(job, true));
+    flows.observer = this;
+    for (const job of flows.jobs.values()) if (job.ends.length + job.fatal > 0) this.changed(job);
+  }
+
+  changed(job: FlowJob): void {
+    if (this.#changed.size === 0) this.#partition.services.clock.soon(() => this.#examineSome());
+    this.#changed.add(job);
+  }
+
+  unblocked(offset: number, mark: Mark | undefined): void {
+    for (const dispatcher of this.#dispatchers.values()) dispatcher.unblocked(offset, mark);
+  }
+
+  /** Called every second. */
+  tick(): void {
+    const offsets = this.#flows.offsets.list(this.#next, JOBS_PER_SLICE);
+    this.#next = (offsets[JOBS_PER_SLICE - 1] ?? -1) + 1;
+    for (const offset of offsets) {
+      const job = this.#flows.jobs.get(offset) as FlowJob;
+      if (!this.#unneeded.has(job)) this.changed(job);
+    }
+    if (this.#isActive) this.#audit.tick();
+    this.#forget();
+  }
+
+  close(): void {
+    if (this.#flows.observer === this) this.#flows.observer = undefined;
+  }
+
+  /** A copy may lack jobs that its source has, so it draws no conclusions until it is in use. */
+  get #isActive(): boolean {
+    const { replica } = this.#partition;
+    if (!isUntouchedCopy(replica)) return true;
+    return [...this.#dispatchers.values()].some(
+      ({ group: { info, hasDemand } }) => expiresByItself(replica, info.settings) || (hasDemand && !info.settings.paused),
+    );
+  }
+
+  #examineSome(): void {
+    if (!this.#partition.isLed) return;
+    const isActive = this.#isActive;
+    const sinceMs = this.#partition.services.clock.monotonicMs();
+    let left = JOBS_PER_SLICE;
+    for (const job of this.#changed) {
+      if (left-- === 0) return this.#partition.services.clock.soon(() => this.#examineSome());
+      this.#changed.delete(job);
+      if (this.#flows.jobs.get(job.offset) !== job || !isCommitted(this.#partition, job)) continue;
+      if (isActive) this.#endParent(job, false);
+      if (this.#report(job, isActive) === "needed" || this.#unneeded.has(job)) continue;
+      this.#unneeded.set(job, { sinceMs, bytes: job.bytes });
+      this.#unneededBytes += job.bytes;
+    }
+  }
+
+  #report(job: FlowJob, isActive: boolean): "needed" | "unneeded" {
+    const end = endOf(this.#partition, job);
+    if (end === undefined || (isActive && !this.#reporter.report(job, end))) return "needed";
+    if (end.state === "dead" || end.state === "pending") return "needed";
+    // Every group of a parent's topic waits for the children, and gets their results.
+    if (job.childEnds.length > 0) for (const group of this.#partition.state.groups.values()) if (mayRun(group, job.offset)) return "needed";
+    return "unneeded";
+  }
+
+  /** A retried parent ends again only after an audit, because its child may have been retried a moment ago. */
+  #endParent(job: FlowJob, isAudited: boolean): void {
+    if (job.fatal === 0 || this.#ending.has(job)) return;
+    const { offset } = job;
+    for (const [id, { state, filter }] of this.#dispatchers) {
+      const isRetried = state.tried.get(offset)?.mayExpire === false;
+      if (!state.isWaiting(offset) || !filter.hasPassed(offset) || (state.isFull && !isRetried) || (isRetried && !isAudited)) continue;
+      this.#ending.add(job);
+      this.#partition.writer.add(endingStep(job, id), () => this.#ending.delete(job));
+    }
+  }
+
+  #forget(): void {
+    const { services, writer } = this.#partition;
+    const nowMs = services.clock.monotonicMs();
+    const isActive = this.#isActive;
+    const offsets: number[] = [];
+    for (const [job, { sinceMs, bytes }] of this.#unneeded) {
+      if (nowMs - sinceMs < (this.#unneededBytes > KEPT_BYTES ? KEPT_MS_MIN : KEPT_MS_MAX)) break;
+      this.#unneeded.delete(job);
+      this.#unneededBytes -= bytes;
+      // A group may have begun meanwhile.
+      if (this.#report(job, isActive) === "unneeded") offsets.push(job.offset);
+    }
+    offsets.sort((a, b) => a - b);
+    for (let at = 0; at < offsets.length; at += JOBS_PER_SLICE) writer.addLater({ kind: "flow-forget", offsets: offsets.slice(at, at + JOBS_PER_SLICE) });
+  }
+}
+
+const FATES: Readonly<Record<JobEnd["state"], string>> = {
+  done: "has no result",
+  dead: "is a dead letter",
+  pending: "runs again",
+  cancelled: "was cancelled",
+  expired: "has expired",
+  duplicate: "was replaced",
+  discarded: "was discarded",
+  skipped: "did not match the filter of its group",
+  missing: "is missing: its record or topic was deleted, or its group began after it",
+};
+
+/** A child that fails the parent outranks one that skips it. */
+function endingStep({ offset, link, childEnds }: FlowJob, group: number): GroupStep {
+  const position = link.children.findIndex((child, at) => verdictOf(child, childEnds[at]) === "fail");
+  const end = childEnds[position];
+  if (end === undefined) return { kind: "cancel", group, offsets: [offset] };
+  const { topic, partition } = link.children[position] as FlowRelative;
+  const name = end.jobId || (end.offset < 0 ? `number ${position + 1}` : `${partition}:${end.offset}`);
+  const error = `its child ${name} in topic ${topic} ${FATES[end.state]}${end.error && `: ${end.error}`}`;
+  return { kind: "condemn", group, offsets: [offset], reason: "failed", error: error.slice(0, queueLimits.errorLength) };
+}

@@ -1,0 +1,9 @@
+import type { JobEnd } from "./flow-job.js";
+
+export type ChildEnd = readonly [parentOffset: number, position: number, end: JobEnd];
+
+/** The steps of flows. From feature level 9 on. */
+export type FlowStep =
+  /** Tells parents how children have ended. A parent whose last child passes is due at `nowMs`. */
+  | { readonly kind: "flow-ends"; readonly nowMs: number; readonly ends: readonly ChildEnd[] }
+  | { readonly kind: "flow-forget"; readonly offsets: readonly number[] };
