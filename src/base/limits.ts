@@ -128,6 +128,8 @@ export const queueLimits = {
   /** The groups of AMQP queues do not count. `amqpLimits.storedQueues` bounds them. */
   groups: 10_000,
   groupsPerTopic: 100,
+  /** The tenants of a group that are paused, or whose last start still counts for their rate. */
+  tenantsPerPartition: 2_000_000,
   /** Maximum size of the filters of all groups together. They are part of the cluster metadata. */
   filtersBytes: 4 * MIB,
   schedules: 10_000,

@@ -126,7 +126,7 @@ const withOptional = <T extends object>(model: { [Key in keyof T]: fc.Arbitrary<
   fc.oneof(record(model), record({ ...model, [name]: arbitrary }));
 const leasedJobs = { partition: int32, leaseId: int64, offsets: some(int64) };
 const settlement = withOptional(
-  { ...leasedJobs, id: int64, outcome: int32, error: text, delayMs: int64, results: some(bytes), stack: text },
+  { ...leasedJobs, id: int64, outcome: int32, error: text, delayMs: int64, results: some(bytes), stack: text, pauseTenantMs: int64, tenant: int64 },
   "progress",
   fc.double(),
 );
@@ -136,7 +136,18 @@ const columns = { baseTimestampsMs: some(int64), earlierAttempts: some(int32), p
 export const workResponse = withOptional(
   {
     reminders: some(record(leasedJobs)),
-    leases: some(record({ ...leasedJobs, ...columns, records: bytes, alone: fc.boolean(), expiresMs: some(int64), sentMs: int64, wantsResults: fc.boolean() })),
+    leases: some(
+      record({
+        ...leasedJobs,
+        ...columns,
+        records: bytes,
+        alone: fc.boolean(),
+        expiresMs: some(int64),
+        sentMs: int64,
+        wantsResults: fc.boolean(),
+        tenants: some(int64),
+      }),
+    ),
     lost: some(record(leasedJobs)),
     cancelled: some(record(leasedJobs)),
     results: some(record({ id: int64, late: some(int64), lost: some(int64), settled: some(int64), error: orNull(status), leader: orNull(leader) })),

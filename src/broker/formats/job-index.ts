@@ -38,6 +38,8 @@ export interface IndexedJob {
   readonly skippedBy?: readonly number[] | undefined;
   /** The offsets of earlier records with this unique id that a filter had not examined. Its group skips this job if one of them is an unfinished job. */
   readonly rivals?: readonly number[] | undefined;
+  /** 20 further bits of a hash of the tenant. */
+  readonly tenantCheck?: number | undefined;
 }
 
 /** One of the times at which a schedule appends a record. */
@@ -55,6 +57,8 @@ export interface JobIndex {
 
 const VERSION = 1;
 const PRIORITY = 15;
+/** `tenantCheck` is stored above the flags. Earlier releases ignore it there, so such jobs can still be copied to them. */
+const TENANT_CHECK_UNIT = 2 ** 22;
 const Flag = { due: 16, key: 32, jobId: 64, expires: 128, tenant: 256, duplicate: 512, unique: 1_024, replace: 2_048, retries: 4_096, flow: 8_192 } as const;
 /** The fields that are lists of numbers, with their flags. */
 const LISTS = [
@@ -77,7 +81,9 @@ function writeJob(writer: ByteWriter, job: IndexedJob): void {
   const times = (dueMs === 0 ? 0 : Flag.due) | (expiresMs === 0 ? 0 : Flag.expires);
   const names = (key === 0 ? 0 : Flag.key) | (tenant === 0 ? 0 : Flag.tenant) | (jobId === "" ? 0 : Flag.jobId);
   writer.number(position);
-  writer.number(priority | times | names | (isDuplicate ? Flag.duplicate : 0) | featureFlags(job) | listFlags(job));
+  writer.number(
+    (job.tenantCheck ?? 0) * TENANT_CHECK_UNIT + (priority | times | names | (isDuplicate ? Flag.duplicate : 0) | featureFlags(job) | listFlags(job)),
+  );
   if (dueMs !== 0) writer.number(dueMs);
   if (expiresMs !== 0) writer.number(expiresMs);
   if (key !== 0) writer.hash(key);
@@ -143,6 +149,7 @@ function readJob(reader: ByteReader): IndexedJob {
   if (job.idMode) for (const [name, flag] of LISTS) if (flags & flag) job[name] = readList(reader);
   if (flags & Flag.retries) job.retries = { failuresMax: reader.number(), retryDelayMsMin: reader.number(), retryDelayMsMax: reader.number() };
   if (flags & Flag.flow) job.flow = readLink(reader);
+  if (flags >= TENANT_CHECK_UNIT) job.tenantCheck = Math.floor(flags / TENANT_CHECK_UNIT) % 2 ** 20;
   return job;
 }
 

@@ -6,7 +6,7 @@ import type { Demand, Loan } from "./queues-port.js";
 /** A partition that has not reported for this time wants nothing. */
 const SILENT_MS = LOAN_MS;
 /** After this time without a report, the jobs of a partition no longer count. It has no leader then, and must not stop the others forever. */
-const FORGOTTEN_MS = 30_000;
+export const FORGOTTEN_MS = 30_000;
 /** The time for which the division of the limit between partitions that want more than their share stays the same. */
 const TURN_MS = 200;
 /** Starts that nobody has wanted are saved for at most this time. */

@@ -1,5 +1,6 @@
 import type { QuireError } from "../../base/errors.js";
 import { highestOf, type PrioritySet, PriorityShare } from "../../base/queues/priority-share.js";
+import { hasTenantLimits } from "../../base/queues/queue-settings.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { Dispatcher, DispatcherOwner } from "./dispatch/dispatcher.js";
 import { LeaseDraft } from "./dispatch/lease-draft.js";
@@ -7,6 +8,7 @@ import { type Renewal, Renewals } from "./dispatch/lease-watch.js";
 import { LimitBorrower } from "./limit-borrower.js";
 import type { QueueServices } from "./queue-services.js";
 import type { JobWatcher, Taker } from "./queues-port.js";
+import { TenantBorrower } from "./tenants/tenant-borrower.js";
 import { AMQP_SERVINGS_MAX, WorkerShare } from "./worker-share.js";
 
 /** The number of jobs after which a round of deliveries lets other work run. */
@@ -24,6 +26,7 @@ export class LocalQueue implements DispatcherOwner {
   readonly dispatchers = new Map<number, Dispatcher>();
   readonly #services: QueueServices;
   readonly #borrower: LimitBorrower;
+  #tenantBorrower: TenantBorrower | undefined;
   readonly #share = new PriorityShare();
   readonly #workerShare: WorkerShare;
   readonly #takers = new Map<string, { readonly taker: Taker; readonly renewal: Renewal }>();
@@ -151,6 +154,7 @@ export class LocalQueue implements DispatcherOwner {
 
   close(error: QuireError): void {
     this.#borrower.stop();
+    this.#tenantBorrower?.stop();
     for (const party of [...this.takers, ...this.watchers]) party.end(error);
     this.#callWaiters();
   }
@@ -178,6 +182,9 @@ export class LocalQueue implements DispatcherOwner {
     this.#tellWaiting(highest);
     if (highest >= 0) this.#callWaiters();
     this.#borrower.check();
+    if (!hasTenantLimits(this.info.settings)) return;
+    this.#tenantBorrower ??= new TenantBorrower(this, this.#services);
+    this.#tenantBorrower.check();
   }
 
   #tellWaiting(highest: number): void {

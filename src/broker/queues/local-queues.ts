@@ -3,8 +3,9 @@ import { QUEUES_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type Offset, offset, type ReplicaSetId } from "../../base/ids.js";
 import { MIB } from "../../base/limits.js";
 import type { Timer } from "../../base/ports.js";
-import { isLimited } from "../../base/queues/queue-settings.js";
-import { metadataNotRead, queuesNotEnabled } from "../../base/refusals.js";
+import { hasTenantLimits, isLimited } from "../../base/queues/queue-settings.js";
+import { tenantLimitsOf } from "../../base/queues/tenant-limits.js";
+import { queuesNotEnabled, metadataNotRead } from "../../base/refusals.js";
 import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
 import type { ViewChange } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -30,6 +31,8 @@ import { queuesModule } from "./queues-module.js";
 import type { Demand, HeldSchedule, Loan } from "./queues-port.js";
 import { SharedTurns } from "./shared-turns.js";
 import { SlicedRounds } from "./sliced-rounds.js";
+import { signatureOf, type TenantAnswer, type TenantReport } from "./tenants/permit-messages.js";
+import { TenantLender } from "./tenants/tenant-lender.js";
 
 export interface LocalQueuesOptions extends QueueOptions {
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
@@ -55,6 +58,7 @@ export class LocalQueues implements QueuePartitionOwner {
   readonly #queues = new Map<number, LocalQueue>();
   /** The lenders of this broker as the controller in one term, by group. */
   #lenders = { term: 0, byGroup: new Map<number, LimitLender>() };
+  readonly #tenantLenders = new Map<number, TenantLender>();
   readonly #ticks: SlicedRounds<QueuePartition>;
   readonly #unwatch: () => void;
   #timer: Timer | undefined;
@@ -190,6 +194,17 @@ export class LocalQueues implements QueuePartitionOwner {
     return loans;
   }
 
+  /** Like `lend`, for the limits of the group's tenants. */
+  lendPermits(term: number, group: number, reports: readonly TenantReport[]): TenantAnswer[] {
+    const { view, clock } = this.#options;
+    const { topic, settings } = this.queue(group).info;
+    const limits = tenantLimitsOf(settings);
+    const known = this.#tenantLenders.get(group);
+    const lender = known?.term === term && known.signature === signatureOf(limits) ? known : new TenantLender(term, limits, clock);
+    this.#tenantLenders.set(group, lender);
+    return lender.lend(view.topic(topic)?.partitions ?? 0, reports);
+  }
+
   groupOf(info: QueueGroupInfo): LocalQueue {
     const queue = this.#queues.get(info.id) ?? new LocalQueue(info, this.#services);
     this.#queues.set(info.id, queue);
@@ -221,6 +236,7 @@ export class LocalQueues implements QueuePartitionOwner {
 
   #viewChanged({ all, leaders }: ViewChange): void {
     const { view, replicaOf } = this.#options;
+    if (this.#tenantLenders.size > 0 && replicaOf(METADATA_REPLICA_SET)?.serving !== true) this.#tenantLenders.clear();
     // A broker that has just started may know groups and schedules that were deleted long ago.
     if (!view.ready || view.featureLevel < QUEUES_LEVEL) {
       this.#version = -1;
@@ -247,6 +263,7 @@ export class LocalQueues implements QueuePartitionOwner {
       const info = queues.group(id);
       // Partitions do not report while a group has no limits, so the accounts of its lender are out of date.
       if (!isLimited(queue.info.settings)) this.#lenders.byGroup.delete(id);
+      if (info === undefined || !hasTenantLimits(info.settings)) this.#tenantLenders.delete(id);
       if (info !== undefined) queue.update(info);
       else {
         this.#queues.delete(id);

@@ -10,6 +10,7 @@ import type { DecodedRecord } from "../formats/record-codec.js";
 import type { FlowAnswer, FlowKind, FlowRequest } from "./flows/flows-port.js";
 import type { Totals } from "./state/group-state.js";
 import type { DeadReason } from "./state/queue-steps.js";
+import type { TenantAnswer, TenantReport } from "./tenants/permit-messages.js";
 
 export type { DeadReason, Totals };
 
@@ -31,6 +32,8 @@ export interface LeaseDelivery {
   readonly expiresMs: readonly number[];
   /** The time of the delivery; 0 if no job can expire. */
   readonly sentMs: number;
+  /** Only in a group with limits for each tenant. */
+  readonly tenants?: readonly number[];
   /** Whether the worker should send what its handler returns. */
   readonly wantsResults?: boolean;
 }
@@ -67,6 +70,9 @@ export interface Settlement extends LeasedOffsets {
   readonly outcome: Outcome;
   readonly error: string;
   readonly delayMs: number;
+  /** Pauses `tenant`, or without one the tenants of the jobs. */
+  readonly pauseTenantMs?: number;
+  readonly tenant?: number;
   /** From 0 to 1. Undefined only extends the lease. */
   readonly progress: number | undefined;
   readonly results?: EncodedResults;
@@ -226,6 +232,8 @@ export interface QueueCluster {
   expireQueue(group: QueueGroupInfo): Promise<void>;
   /** Asks the controller for shares of the group's limits. */
   borrow(group: number, demands: readonly Demand[]): Promise<readonly Loan[]>;
+  /** Asks the controller for permits of the group's tenants. Returns one answer for each report. */
+  borrowPermits(group: number, reports: readonly TenantReport[]): Promise<readonly TenantAnswer[]>;
 }
 
 /** A schedule that the leader of its partition cannot interpret, and that therefore appends nothing. */

@@ -1,5 +1,6 @@
 import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
 import { QuireError } from "../../base/errors.js";
+import type { Clock } from "../../base/ports.js";
 import type { LeasedJobsMessage, LeaseMessage } from "../../wire/messages/queue-messages.js";
 import type { ChildrenReader } from "../flow/children-reader.js";
 import type { Serializer } from "../shared/serializers.js";
@@ -7,9 +8,11 @@ import { HeldLease, type LeaseOwner, type LeaseSource } from "./held-lease.js";
 import type { Job } from "./job.js";
 import type { JobRunner } from "./job-runner.js";
 import { RELEASE, type ResultSender } from "./result-sender.js";
+import { TenantPauses } from "./tenant-pauses.js";
 
 export interface HeldJobsParts {
   readonly topic: string;
+  readonly clock: Clock;
   readonly leaseMs: number;
   readonly serializer: Serializer<unknown>;
   readonly isTransactional: boolean;
@@ -38,6 +41,8 @@ export class HeldJobs implements LeaseOwner {
   readonly #reminding = new Set<number>();
   /** The common source of each partition's leases, or "unchecked" if they may differ or be orphaned. Saves `checkOrphans` from visiting every lease. */
   readonly #sources = new Map<number, LeaseSource | "unchecked">();
+  /** Undefined while the worker has paused no tenant recently. */
+  #pauses: TenantPauses | undefined;
 
   constructor(parts: HeldJobsParts) {
     this.topic = parts.topic;
@@ -62,6 +67,8 @@ export class HeldJobs implements LeaseOwner {
     this.#leases.set(keyOf(partition, id), lease);
     this.#noteSource(lease);
     runner.add(lease);
+    if (this.#pauses?.prune() === false) this.#pauses = undefined;
+    if (this.#pauses !== undefined) this.#releasePaused(lease, this.#pauses);
   }
 
   /** A leader has said which jobs of a lease the worker has. */
@@ -113,8 +120,27 @@ export class HeldJobs implements LeaseOwner {
     this.#parts.onProgress();
   }
 
+  pauseTenant(lease: HeldLease, position: number, pauseTenantMs: number): void {
+    const tenant = lease.tenants[position] as number;
+    this.#parts.results.pause(lease, position, { tenant, pauseTenantMs });
+    this.#pauses ??= new TenantPauses(this.#parts.clock);
+    const isKnown = this.#pauses.has(tenant);
+    this.#pauses.add(tenant, pauseTenantMs);
+    if (!isKnown)
+      for (const held of this.#leases.values()) if (held.firstBuffered >= 0 && held.tenants.includes(tenant)) this.#releasePaused(held, this.#pauses);
+    this.#parts.onProgress();
+  }
+
   onEnded({ partition, id }: HeldLease): void {
     this.#leases.delete(keyOf(partition, id));
+  }
+
+  #releasePaused(lease: HeldLease, pauses: TenantPauses): void {
+    lease.tenants.forEach((tenant, position) => {
+      if (lease.stages[position] !== "buffered" || !pauses.has(tenant)) return;
+      this.#parts.runner.remove(lease);
+      this.#parts.results.add(lease, position, RELEASE);
+    });
   }
 
   #mayHaveOrphans(): boolean {

@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.js";
 import { RecordsCursor } from "../../wire/codecs/records-codec.js";
 import type { LeaseMessage } from "../../wire/messages/queue-messages.js";
 import type { ChildrenReader } from "../flow/children-reader.js";
+import { refuse } from "../options/option-checks.js";
 import { BodyCopier } from "../read/received-record.js";
 import type { Serializer } from "../shared/serializers.js";
 import type { Freshness } from "./block-watch.js";
@@ -14,6 +15,7 @@ export interface LeaseOwner {
   readonly isTransactional: boolean;
   readonly children: ChildrenReader;
   onProgress(job: Job<unknown>): void;
+  pauseTenant(lease: HeldLease, position: number, pauseMs: number): void;
   /** Called when the cluster has answered the results of all jobs, or they are dropped. */
   onEnded(lease: HeldLease): void;
 }
@@ -38,6 +40,8 @@ export class HeldLease {
   readonly isAlone: boolean;
   readonly wantsResults: boolean;
   readonly offsets: readonly number[];
+  /** Empty unless the group has limits for each tenant. */
+  readonly tenants: readonly number[];
   readonly receivedMs: number;
   source: LeaseSource;
   /** The time for which the source has not been the stream to the partition's leader. */
@@ -59,6 +63,7 @@ export class HeldLease {
     this.isAlone = message.alone;
     this.wantsResults = message.wantsResults;
     this.offsets = message.offsets;
+    this.tenants = message.tenants;
     this.source = source;
     this.receivedMs = receivedMs;
     this.#owner = owner;
@@ -132,6 +137,12 @@ export class HeldLease {
 
   onProgress(job: Job<unknown>): void {
     this.#owner.onProgress(job);
+  }
+
+  pauseTenant(position: number, pauseMs: number): void {
+    if (this.tenants.length === 0)
+      refuse("tenantLimits", "pauseTenant needs a group with tenantLimits; to pause without a real limit, set tenantLimits: { concurrency: 1_000_000 }");
+    if (pauseMs > 0) this.#owner.pauseTenant(this, position, pauseMs);
   }
 
   #advance(): void {

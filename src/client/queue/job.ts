@@ -21,6 +21,7 @@ export interface JobResult {
   readonly value?: Buffer;
   readonly delayMs?: number;
   readonly progress?: number;
+  readonly pause?: { readonly tenant: number; readonly pauseTenantMs: number };
   /** The worker has discarded the records that the handler has sent, so the job is `lost` whatever the broker answers. */
   readonly discards?: true;
 }
@@ -114,6 +115,18 @@ export class Job<Value> extends ReceivedRecord<Value> {
     this.chosen = { outcome: "retry", delayMs: checkNumber("the delay of retryAfter", rounded, { value: 0, min: 0, max: queueLimits.delayMs }) };
   }
 
+  /**
+   * Hands out no further job of this job's tenant for a time, from now on and to any worker of the group. Never shortens a pause. This job ends as it would
+   * otherwise; call `retryAfter` to run it again.
+   *
+   * @throws QuireError INVALID_SETTING, also unless the group has `tenantLimits`
+   */
+  pauseTenant(pauseMs: number): void {
+    const rounded = typeof pauseMs === "number" ? Math.ceil(pauseMs) : pauseMs;
+    checkNumber("the time of pauseTenant", rounded, { value: 0, min: 0, max: queueLimits.delayMs });
+    this.lease.pauseTenant(this.position, rounded);
+  }
+
   /** Makes the job a dead letter without further attempts, when the handler has ended. */
   deadLetter(reason: string): void {
     this.chosen = { outcome: "deadLetter", error: String(reason) };
@@ -173,6 +186,7 @@ export interface JobLease {
   readonly children: ChildrenReader;
   readonly wantsResults: boolean;
   onProgress(job: Job<unknown>): void;
+  pauseTenant(position: number, pauseMs: number): void;
 }
 
 /** @internal */

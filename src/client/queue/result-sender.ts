@@ -89,6 +89,12 @@ export class ResultSender {
     this.#unsent.push({ partition, leaseId, result, offsets, jobs: undefined, link: undefined, wasSent: false });
   }
 
+  /** A pause precedes the results that wait, because each of them may let another job of the tenant begin. */
+  pause({ partition, id: leaseId, offsets }: HeldLease, position: number, pause: NonNullable<JobResult["pause"]>): void {
+    const result = { outcome: "progress", pause } as const;
+    this.#unsent.unshift({ partition, leaseId, result, offsets: [offsets[position] as number], jobs: undefined, link: undefined, wasSent: false });
+  }
+
   /** Only the latest progress of a job is sent, and it is not sent again if it gets lost. */
   progress(job: Job<unknown>): void {
     this.#progressed.add(job);
@@ -107,7 +113,7 @@ export class ResultSender {
       const id = this.#nextId++;
       this.#unanswered.set(id, settlement);
       const error = result.error?.slice(0, queueLimits.errorLength);
-      const reported = { results: settlement.jobs?.values, stack: result.stack };
+      const reported = { results: settlement.jobs?.values, stack: result.stack, ...result.pause };
       settlement.link.settle({
         id,
         partition,

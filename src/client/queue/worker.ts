@@ -105,6 +105,7 @@ export class Worker implements AsyncDisposable {
     const report = (lease: HeldLease, position: number, result: JobResult): void => this.#report(lease, position, result);
     this.#runner = new JobRunner({ clock: ports.clock, isolation, concurrency, timeoutMs, run, report });
     this.#held = new HeldJobs({
+      clock: ports.clock,
       topic,
       leaseMs,
       serializer,

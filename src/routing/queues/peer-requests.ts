@@ -11,6 +11,7 @@ import { answerRequest } from "../../broker/queues/partition-requests.js";
 import { reportOf } from "../../broker/queues/queue-report.js";
 import type { Demand, LeaseDelivery, Loan, PartitionAnswer, PartitionRequest, PartitionRequests, QueueReport } from "../../broker/queues/queues-port.js";
 import { takeJobs } from "../../broker/queues/take-jobs.js";
+import type { TenantAnswer, TenantReport } from "../../broker/queues/tenants/permit-messages.js";
 import type { QueueChange, QueueCommand } from "../../cluster/queue-info.js";
 import { awaitView } from "../await-view.js";
 import type { Routing } from "../routing.js";
@@ -23,6 +24,7 @@ interface PeerRequests {
   /** For the controller. */
   change(request: { readonly command: QueueCommand }): QueueChange;
   borrow(request: { readonly group: number; readonly demands: readonly Demand[] }): readonly Loan[];
+  permits(request: { readonly group: number; readonly reports: readonly TenantReport[] }): readonly TenantAnswer[];
   /** For the leader of these partitions. */
   partitions(request: { readonly requests: readonly PartitionRequest[] }): readonly Outcome[];
   flows(request: { readonly request: FlowRequest }): FlowAnswer<FlowKind>;
@@ -50,6 +52,8 @@ export async function answerPeer(routing: Routing, request: PeerRequest, context
       return await queuesAdmin.changeQueues(request.command);
     case "borrow":
       return queues.lend(queuesAdmin.controllerTerm(), request.group, request.demands);
+    case "permits":
+      return queues.lendPermits(queuesAdmin.controllerTerm(), request.group, request.reports);
     case "partitions":
       return await Promise.all(request.requests.map((each) => answerHere(routing, each).then((answer) => ({ answer }), toOutcome)));
     case "report": {
@@ -83,7 +87,7 @@ export async function askBroker<Kind extends PeerKind>(
   return (await broker.askQueues(request as PeerRequest)) as PeerAnswer<Kind>;
 }
 
-export function askController<Kind extends "change" | "borrow">(
+export function askController<Kind extends "change" | "borrow" | "permits">(
   routing: Routing,
   request: PeerRequest<Kind> & { readonly kind: Kind },
   context: CallContext,

@@ -41,6 +41,7 @@ export const queueCluster = (routing: Routing, codec: RecordCodec): QueueCluster
     const dying = letters.map(({ record, reason, reached }) => ({ message: messageOfRecord(record, queue.name), reason, reached }));
     return sendDeadLetters(routing, queue, queue.rules, dying);
   },
+  borrowPermits: (group, reports) => askController(routing, { kind: "permits", group, reports }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
   borrow: (group, demands) => askController(routing, { kind: "borrow", group, demands }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
 });
 

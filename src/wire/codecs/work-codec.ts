@@ -26,6 +26,8 @@ const Settlement = {
   progress: fixed64Field(8),
   results: bytesField(9),
   stack: bytesField(10),
+  pauseTenantMs: varintField(12),
+  tenant: varintField(13),
 } as const;
 const Response = {
   reminders: bytesField(1),
@@ -51,6 +53,7 @@ const Lease = {
   expiresMs: bytesField(10),
   sentMs: varintField(11),
   wantsResults: varintField(12),
+  tenants: bytesField(13),
 } as const;
 const Result = { id: varintField(1), late: bytesField(2), lost: bytesField(3), settled: bytesField(4), error: bytesField(5), leader: bytesField(6) } as const;
 const NO_BYTES = Buffer.alloc(0);
@@ -97,6 +100,8 @@ function writeRequest(sink: Sink, { open, creditTotal, settlements = [], ping, l
     if (settlement.progress !== undefined) sink.alwaysDouble(Settlement.progress, settlement.progress);
     for (const result of settlement.results ?? []) sink.alwaysBytes(Settlement.results, result);
     sink.string(Settlement.stack, settlement.stack);
+    if (settlement.pauseTenantMs !== undefined) sink.alwaysInteger(Settlement.pauseTenantMs, settlement.pauseTenantMs);
+    if (settlement.tenant !== undefined) sink.alwaysInteger(Settlement.tenant, settlement.tenant);
     sink.end();
   }
   sink.integer(Request.ping, ping);
@@ -128,6 +133,8 @@ function readSettlement(reader: ProtoReader): SettlementMessage {
     else if (tag === Settlement.progress) settlement.progress = reader.double();
     else if (tag === Settlement.results) readJobResult(reader, settlement.results);
     else if (tag === Settlement.stack) settlement.stack = reader.string();
+    else if (tag === Settlement.pauseTenantMs) settlement.pauseTenantMs = reader.integer();
+    else if (tag === Settlement.tenant) settlement.tenant = reader.integer();
     else reader.skip(tag);
   }
   return settlement;
@@ -194,6 +201,7 @@ function writeLease(sink: Sink, tag: number, lease: Init<LeaseMessage>): void {
   writePacked(sink, Lease.expiresMs, lease.expiresMs);
   sink.integer(Lease.sentMs, lease.sentMs);
   sink.bool(Lease.wantsResults, lease.wantsResults);
+  writePacked(sink, Lease.tenants, lease.tenants);
   sink.end();
 }
 
@@ -211,6 +219,7 @@ function readLease(reader: ProtoReader): LeaseMessage {
     expiresMs: [],
     sentMs: 0,
     wantsResults: false,
+    tenants: [],
   };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Lease.partition) lease.partition = reader.int32();
@@ -225,6 +234,7 @@ function readLease(reader: ProtoReader): LeaseMessage {
     else if (isList(tag, Lease.expiresMs)) reader.integers(tag, lease.expiresMs);
     else if (tag === Lease.sentMs) lease.sentMs = reader.integer();
     else if (tag === Lease.wantsResults) lease.wantsResults = reader.bool();
+    else if (isList(tag, Lease.tenants)) reader.integers(tag, lease.tenants);
     else reader.skip(tag);
   }
   return lease;

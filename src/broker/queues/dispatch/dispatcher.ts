@@ -11,6 +11,7 @@ import type { GroupObserver } from "../state/group-steps.js";
 import type { Lease } from "../state/lease.js";
 import type { Mark } from "../state/marks.js";
 import type { TriedJob } from "../state/tried-jobs.js";
+import { LedTenants } from "../tenants/led-tenants.js";
 import { DeadLetterWriter } from "./dead-letter-writer.js";
 import type { Allowance, DispatcherGroup } from "./dispatcher-group.js";
 import { DueTimer } from "./due-timer.js";
@@ -59,6 +60,7 @@ export class Dispatcher implements GroupObserver {
   /** Present if the group serves an AMQP queue. */
   readonly consumers: Consumers | undefined;
   readonly limits: MessageLimits | undefined;
+  readonly tenants: LedTenants = new LedTenants(this);
   readonly allowance: Allowance = { running: 0, starts: 0, returnedStarts: 0 };
   /** Each partition has its own. With a common one, the turns of the lower priorities could always fall to the same partition. */
   readonly #share: typeof STRICT_PRIORITIES;
@@ -111,6 +113,7 @@ export class Dispatcher implements GroupObserver {
 
   /** Whether a limit of the partition keeps new jobs from beginning, or the dead letters of an AMQP queue from leaving. */
   get isFull(): boolean {
+    if (this.tenants.gate?.isFull === true) return true;
     return this.state.isFull || this.leases.running >= queueLimits.leasedPerPartition || this.limits?.letters.isBlocked === true;
   }
 
@@ -165,6 +168,7 @@ export class Dispatcher implements GroupObserver {
     this.consumers?.advanced();
     if (this.filter.update()) this.#queue = undefined;
     if (this.limits?.update() === true) this.#queue = undefined;
+    if (this.tenants.update(this.#loader, this.#unfit)) this.#queue = undefined;
     this.filter.advance();
     this.#events.appended();
     // Lanes are built only when every lease is applied, because the held keys follow from the replicated state.
@@ -178,6 +182,7 @@ export class Dispatcher implements GroupObserver {
     const next = isHeldUp ? (lanes.admitDue(nowMs, DROPPED_MAX) ? "done" : "again") : finder.advance(nowMs, loaded);
     this.limits?.advance(nowMs, next);
     this.#keyReader.advance(lanes);
+    this.tenants.gate?.advance();
     this.#unfit.flush();
     this.#hasFoundAll = next === "done" && !isHeldUp && !this.filter.isBehind;
     if (next === "again") this.wake();
@@ -232,7 +237,7 @@ export class Dispatcher implements GroupObserver {
     // The horizon is withdrawn when the last consumer leaves, so only consumers get jobs early.
     if (this.consumers?.has(taker.workerId) === true) this.consumers.horizon.adjust();
     else if (this.consumers !== undefined) draft.mustWait = true;
-    this.leases.grant(draft, taker);
+    this.leases.grant(draft, taker, this.tenants.gate?.granting(draft.tenants));
     this.partition.granted();
     this.#loader.granted();
     // The look-ahead has room again, or the keys of waiting jobs may be read.
@@ -247,12 +252,13 @@ export class Dispatcher implements GroupObserver {
     this.#queue?.lanes.keys.shrink();
     this.#keyReader.tick();
     this.filter.tick();
+    this.tenants.tick();
     this.#loader.tick(this.group.info.settings.paused ? undefined : this.#queue?.lanes, nowMs);
     if (this.limits !== undefined) this.limits.tick();
     else if (expiresByItself(this.partition.replica, this.group.info.settings)) this.#expire(nowMs);
     // Jobs that were finished without running stay in the lanes until they are taken, which needs a worker.
     const unfinished = this.state.countUnfinished(0, this.partition.replica.highWatermark);
-    if ((this.#queue?.lanes.slots.size ?? 0) > 2 * unfinished + DROPPED_MAX) this.cleared();
+    if ((this.#queue?.lanes.size ?? 0) > 2 * unfinished + DROPPED_MAX) this.cleared();
     this.wake();
   }
 
@@ -262,6 +268,7 @@ export class Dispatcher implements GroupObserver {
     this.#timer.cancel();
     this.partition.services.clock.calendar?.wakeAt(Number.POSITIVE_INFINITY, this.#wakeWhenDue);
     this.filter.close();
+    this.tenants.gate?.close();
     this.#loader.close();
     this.leases.close();
     this.consumers?.close();
@@ -279,6 +286,7 @@ export class Dispatcher implements GroupObserver {
   finished(offset: number, how: Finish, job: TriedJob | undefined): void {
     if (this.leases.progress.size > 0) this.leases.progress.delete(offset);
     this.limits?.finished(offset);
+    this.tenants.gate?.finished(offset);
     // The job may have kept a limit from being free.
     if (job !== undefined || this.backlog > 0) this.wake();
     if (!this.#events.isWatched || how === "discarded" || how === "skipped") return;
@@ -345,7 +353,7 @@ export class Dispatcher implements GroupObserver {
 
   #build(): { readonly lanes: JobLanes; readonly finder: JobFinder } {
     const { state } = this;
-    const lanes = new JobLanes(state.amqp === undefined ? "fair" : "fifo");
+    const lanes = this.tenants.gate?.build() ?? new JobLanes(state.amqp === undefined ? "fair" : "fifo");
     if (state.isOrdered) for (const { jobs } of state.leases.values()) jobs.keys?.forEach((key, at) => lanes.keys.hold(key, jobs.offsets[at] as number));
     for (const [offset, { heldKey }] of state.dead.holding) lanes.keys.hold(heldKey, offset);
     for (const [offset, job] of state.tried.all) if (job.holdsKey) lanes.keys.hold(job.key, offset);
@@ -387,6 +395,7 @@ export class Dispatcher implements GroupObserver {
     const priority = slots.priorities[slot] as number;
     const attempts = job?.attempts || (this.consumers?.horizon.firstDelivery(draft, offset, priority, (batch.job(at)?.dueMs ?? 0) !== 0) ?? 0);
     draft.add(batch, offset, priority, slots.keys[slot] as number, attempts, expiresMs);
+    if (lanes.hasTenantLimits) draft.tenants.push(lanes.tenantAt(slot));
     leases.granting.add(offset);
     draft.mustWait ||= this.partition.intake.mayReplace(offset);
     this.limits?.picked(offset);

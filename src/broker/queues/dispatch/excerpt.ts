@@ -1,8 +1,10 @@
 import { firstPosition } from "../../formats/first-position.js";
 import type { IndexedJob } from "../../formats/job-index.js";
 import type { JobBatch, JobRecords } from "../leader/job-batch.js";
+import { tenantInOptions } from "../tenants/tenant-id.js";
 
 const RECORD_BYTES = 24;
+const TENANT_BYTES = 8;
 const OPTIONS_BYTES = 200;
 
 export type ExcerptRange = Pick<JobRecords, "from" | "to">;
@@ -20,6 +22,8 @@ export class Excerpt implements JobRecords {
   readonly #baseTimestampsMs: readonly number[];
   readonly #ends: readonly number[];
   readonly #jobs = new Map<number, IndexedJob>();
+  /** Undefined if no record names a tenant. */
+  readonly #tenants: readonly number[] | undefined;
   readonly #body: Buffer;
   /** The number of records at the start that `hasAny` has rejected. */
   #rejected = 0;
@@ -27,7 +31,7 @@ export class Excerpt implements JobRecords {
   /** Returns the approximate size of a record of the batch in an excerpt. */
   static bytesOf(batch: JobBatch, position: number): number {
     const job = keptJob(batch, position);
-    return RECORD_BYTES + batch.size(position) + (job === undefined ? 0 : OPTIONS_BYTES + job.jobId.length);
+    return RECORD_BYTES + (batch.job(position)?.tenant ? TENANT_BYTES : 0) + batch.size(position) + (job === undefined ? 0 : OPTIONS_BYTES + job.jobId.length);
   }
 
   /** @param offsets sorted, and within the range */
@@ -38,6 +42,7 @@ export class Excerpt implements JobRecords {
     this.createdMs = createdMs;
     this.#offsets = offsets;
     this.#baseTimestampsMs = positions.map((position) => batch.baseTimestampMs(position));
+    if (positions.some((position) => batch.job(position)?.tenant)) this.#tenants = positions.map((position) => tenantInOptions(batch.job(position)));
     // A buffer from Node's pool would keep the whole pool alive.
     this.#body = Buffer.allocUnsafeSlow(positions.reduce((sum, position) => sum + batch.size(position), 0));
     let end = 0;
@@ -66,6 +71,11 @@ export class Excerpt implements JobRecords {
 
   job(position: number): IndexedJob | undefined {
     return this.#jobs.get(position);
+  }
+
+  /** Returns the `tenantInOptions`. */
+  tenant(position: number): number {
+    return this.#tenants?.[position] ?? 0;
   }
 
   baseTimestampMs(position: number): number {

@@ -39,7 +39,7 @@ export class Excerpts {
   /** Notes that a job had to wait for a read. Jobs that seem to run in log order get no excerpt, which would only cost time. */
   missed(batch: JobBatch, offset: number, lanes: JobLanes): void {
     const dueMs = (this.#group.tried.get(offset) ?? batch.job(batch.positionOf(offset)))?.dueMs ?? 0;
-    if (offset > batch.from && (this.#group.isOrdered || dueMs > 0)) this.add(batch, offset, lanes);
+    if (offset > batch.from && (this.#group.isOrdered || dueMs > 0 || lanes.hasTenantLimits)) this.add(batch, offset, lanes);
   }
 
   /** Makes an excerpt around the job at `offset`, unless its batch will stay cached. Returns the end of the offsets that were considered. */

@@ -9,7 +9,7 @@ const PARKED_AT_ONCE = 2_000;
 /** The number of jobs with a history that may pass the others in a row. */
 const TRIED_TURNS_MAX = 32;
 
-/** Counts the tenants of the last 256 jobs. A key stands in for a missing tenant. Tenants may share a counter, which only makes a quiet one take turns with the noisy ones. */
+/** Counts the tenants of the last 256 jobs. Tenants may share a counter, which only makes a quiet one take turns with the noisy ones. */
 export class RecentTenants {
   readonly #counts = new Uint16Array(COUNTERS);
   readonly #window = new Uint16Array(WINDOW);
@@ -34,7 +34,7 @@ const counterOf = (tenant: number): number => tenant >>> 22;
 
 /**
  * The due jobs of one priority. They leave in their order, which keeps reads sequential, with three exceptions. Jobs with a history come first, with up to
- * half of the turns. Jobs of a noisy tenant are parked while other jobs wait. Tenants with few jobs pass the backlogs, even if these are too many for one to be noisy.
+ * half of the turns. Jobs of a noisy tenant are parked while other jobs wait. Tenants with few jobs pass the backlogs, even if none of these is noisy.
  */
 export class FairLane {
   readonly #slots: JobSlots;

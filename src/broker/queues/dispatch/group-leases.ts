@@ -14,6 +14,7 @@ import { LEASES_PER_TERM, leaseId, termOfLease } from "../state/lease-id.js";
 import { type OwnRetries, settingsOfJob } from "../state/own-retries.js";
 import type { GroupStep } from "../state/queue-steps.js";
 import { UNTRIED } from "../state/tried-jobs.js";
+import { rememberedStart, settleWithPause } from "../tenants/tenant-steps.js";
 import type { DispatcherGroup } from "./dispatcher-group.js";
 import type { JobEvents } from "./job-events.js";
 import type { LeaseDraft } from "./lease-draft.js";
@@ -112,7 +113,7 @@ export class GroupLeases {
   }
 
   /** Leases the jobs of a draft, which must be in `granting`. */
-  grant(draft: LeaseDraft, taker: Taker): void {
+  grant(draft: LeaseDraft, taker: Taker, onOutcome?: () => void): void {
     const { partition, group } = this.#parts;
     const id = this.#nextId();
     const { workerId: worker, leaseMs } = taker;
@@ -136,7 +137,10 @@ export class GroupLeases {
     else if (!waits) deliver(NONE);
     const { view, nowMs, clock } = partition.services;
     const time = group.info.settings.rateMax > 0 && view.featureLevel >= RATE_MEMORY_LEVEL && { startMs: nowMs() || clock.wallMs() };
-    this.#write({ kind: "grant", group: group.info.id, lease: id, worker, leaseMs, retries, ...draft.sorted(), ...time }, isHeldBack, (outcome) => {
+    const tenantStartMs = draft.tenants.length > 0 ? rememberedStart(this.#parts) : undefined;
+    const step = { kind: "grant", group: group.info.id, lease: id, worker, leaseMs, retries, ...draft.sorted(), ...time, tenantStartMs } as const;
+    this.#write(step, isHeldBack, (outcome) => {
+      onOutcome?.();
       const refused = outcome instanceof Error ? draft.offsets : outcome.refused;
       // A lost lease would close an AMQP channel, although the queue has only dropped the message a moment too late.
       const why = group.info.amqp === undefined ? "lost" : "cancelled";
@@ -150,6 +154,7 @@ export class GroupLeases {
 
   /** With its `taker`, progress in an AMQP queue also reclaims a lease that an earlier leader has not committed. */
   settle(settlement: Settlement, done: VerdictOutcome, isUrgent: boolean, taker?: Taker): void {
+    if (settlement.pauseTenantMs) return settleWithPause(this.#parts, settlement, done, (rest, answer) => this.settle(rest, answer, true, taker));
     const { group, state } = this.#parts;
     const { leaseId: lease, offsets, outcome } = settlement;
     if (outcome === "progress" && taker !== undefined && state.amqp !== undefined) this.#reclaim(settlement, taker);

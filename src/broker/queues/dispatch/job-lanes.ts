@@ -9,7 +9,7 @@ import { KeyOrder, UNKNOWN } from "./key-order.js";
 const JOBS_MAX = 2_000_000;
 const KEYS_MAX = 200_000;
 /** The tenant of jobs with a history. They have turns of their own, and do not count as recent jobs of a tenant. */
-const TRIED = 0x7fff_ffff;
+export const TRIED = 0x7fff_ffff;
 
 /**
  * Decides in which order the jobs of one group and partition are handed out. A job passes three stages: it waits until it is due, then in an ordered group
@@ -17,18 +17,23 @@ const TRIED = 0x7fff_ffff;
  * when it takes them.
  */
 export class JobLanes {
-  readonly slots = new JobSlots();
+  readonly hasTenantLimits: boolean = false;
+  readonly slots: JobSlots;
   /** The keys that a job in a lane or a begun job holds, each with the jobs that wait for it. */
-  readonly keys = new KeyOrder(this.slots, (slot) => this.#enter(slot));
-  readonly #delayed = new DueHeap(this.slots);
-  readonly #retries = new DueHeap(this.slots);
+  readonly keys: KeyOrder;
+  readonly #delayed: DueHeap;
+  readonly #retries: DueHeap;
   readonly #lanes: (FairLane | FifoLane | undefined)[] = [];
   /** Undefined if the lanes are first in, first out. */
   readonly #recent: RecentTenants | undefined;
   #priorities: PrioritySet = 0;
   #ready = 0;
 
-  constructor(order: "fair" | "fifo" = "fair") {
+  constructor(order: "fair" | "fifo" = "fair", slots = new JobSlots()) {
+    this.slots = slots;
+    this.keys = new KeyOrder(slots, (slot) => this.enter(slot));
+    this.#delayed = new DueHeap(slots);
+    this.#retries = new DueHeap(slots);
     this.#recent = order === "fair" ? new RecentTenants() : undefined;
   }
 
@@ -47,6 +52,11 @@ export class JobLanes {
     return this.#lanes.reduce((priorities, lane, priority) => (lane?.hasTried === true ? priorities | (1 << priority) : priorities), 0);
   }
 
+  /** The number of jobs in all stages. */
+  get size(): number {
+    return this.slots.size;
+  }
+
   /** The number of further jobs that fit into the look-ahead. */
   get room(): number {
     return Math.min(JOBS_MAX - this.slots.size + this.slots.extras, KEYS_MAX - this.keys.size);
@@ -55,6 +65,15 @@ export class JobLanes {
   /** Infinity if no job waits for its time. */
   get nextDueMs(): number {
     return Math.min(this.#delayed.firstMs, this.#retries.firstMs);
+  }
+
+  readyIn(priority: number): number {
+    return this.#lanes[priority]?.size ?? 0;
+  }
+
+  /** Returns the id of a taken job's tenant; 0 unless tenants have limits. */
+  tenantAt(_slot: number): number {
+    return 0;
   }
 
   /** Returns the offset of the next job of a priority whose lane is first in, first out. Infinity if there is none. */
@@ -106,7 +125,7 @@ export class JobLanes {
 
   /** The job is handed out, and keeps its key until `KeyOrder.free`. */
   begin(slot: number): void {
-    if (!this.isTried(slot)) this.#recent?.served(this.slots.tenants[slot] as number);
+    this.served(slot);
     this.slots.delete(slot);
   }
 
@@ -121,12 +140,17 @@ export class JobLanes {
     this.#laneFor(slot).putBack(slot, this.isTried(slot));
   }
 
+  protected served(slot: number): void {
+    if (!this.isTried(slot)) this.#recent?.served(this.slots.tenants[slot] as number);
+  }
+
   #admit(slot: number, wasDelayed = false): void {
-    if (this.slots.keys[slot] === 0) this.#enter(slot, wasDelayed);
+    if (this.slots.keys[slot] === 0) this.enter(slot, wasDelayed);
     else this.keys.admit(slot);
   }
 
-  #enter(slot: number, wasDelayed = false): void {
+  /** Adds a job that is due and has its key to its lane. */
+  enter(slot: number, wasDelayed = false): void {
     this.#laneFor(slot).add(slot, this.isTried(slot), wasDelayed);
   }
 

@@ -8,8 +8,8 @@ import type { JobLanes } from "./job-lanes.js";
 
 const READ_RETRY_MS = 500;
 
-/** The purpose of a read: the group's filter, the look-ahead, the next job, or the limits of an AMQP queue. */
-type Purpose = "filter" | "ahead" | "next" | "limits";
+/** The purpose of a read: the group's filter, the look-ahead, the next job, the limits of an AMQP queue, or the tenant of a job. */
+type Purpose = "filter" | "ahead" | "next" | "limits" | "tenants";
 
 /** Provides the records for one dispatcher. It has at most one read in flight for each purpose, and calls `wake` after each. */
 export class JobLoader {
@@ -18,9 +18,9 @@ export class JobLoader {
   readonly #group: GroupState;
   readonly #wake: () => void;
   readonly #dueReader: DueReader;
-  readonly #loading = { filter: false, ahead: false, next: false, limits: false };
+  readonly #loading = { filter: false, ahead: false, next: false, limits: false, tenants: false };
   /** The batches that were just read, until their first use. Two batches that do not fit into the cache together could otherwise evict each other for ever. */
-  readonly #loaded: Record<Purpose, JobBatch | undefined> = { filter: undefined, ahead: undefined, next: undefined, limits: undefined };
+  readonly #loaded: Record<Purpose, JobBatch | undefined> = { filter: undefined, ahead: undefined, next: undefined, limits: undefined, tenants: undefined };
   #isClosed = false;
 
   constructor(partition: LedQueuePartition, group: GroupState, wake: () => void) {

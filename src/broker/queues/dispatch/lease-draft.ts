@@ -26,6 +26,8 @@ export class LeaseDraft {
   /** A lease is full at this size. Two such leases and the largest record of a usual topic still fit into the 4 MiB of gRPC. */
   static readonly BYTES_MAX = 512 * KIB;
   readonly offsets: number[] = [];
+  /** One item for each job if tenants have limits, otherwise empty. */
+  readonly tenants: number[] = [];
   readonly #runs: Run[] = [];
   readonly #priorities: number[] = [];
   readonly #keys: number[] = [];
@@ -75,7 +77,7 @@ export class LeaseDraft {
     const order = this.#isSorted ? undefined : offsets.map((_, at) => at).sort((a, b) => (offsets[a] as number) - (offsets[b] as number));
     const sort = (values: number[]): number[] => order?.map((at) => values[at] as number) ?? values;
     const unlessZero = (values: number[]): number[] | undefined => (values.length > 0 ? sort(values) : undefined);
-    return { offsets: sort(offsets), priorities: unlessZero(this.#priorities), keys: unlessZero(this.#keys) };
+    return { offsets: sort(offsets), priorities: unlessZero(this.#priorities), keys: unlessZero(this.#keys), tenants: unlessZero(this.tenants) };
   }
 
   /**
@@ -103,6 +105,7 @@ export class LeaseDraft {
       jobIds,
       records: slices.length === 1 ? (slices[0] as Buffer) : Buffer.concat(slices),
       alone: this.isAlone,
+      ...(this.tenants.length > 0 && { tenants: this.tenants }),
       expiresMs: this.#expiresMs,
       sentMs: this.#expiresMs.length > 0 ? nowMs : 0,
       ...(this.wantsResults && { wantsResults: true }),
@@ -118,6 +121,7 @@ export class LeaseDraft {
       if (!refused.has(offset))
         rest.add(batches[at] as JobRecords, offset, this.#priorities[at] ?? 0, this.#keys[at] ?? 0, this.#earlierAttempts[at] ?? 0, this.#expiresMs[at]);
     });
+    rest.tenants.push(...this.tenants.filter((_, at) => !refused.has(this.offsets[at] as number)));
     return rest;
   }
 }

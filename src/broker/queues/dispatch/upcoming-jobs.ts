@@ -12,7 +12,7 @@ interface WaitingJobs {
 interface Candidate {
   readonly offset: number;
   readonly dueMs: number;
-  /** Equal for jobs that run in the order of their times and offsets: those of one key in an ordered group, otherwise those of one priority. */
+  /** Equal for jobs that run in the order of their times and offsets: those of one key in an ordered group, otherwise of one limited tenant or one priority. */
   readonly sequence: number;
 }
 
@@ -28,7 +28,7 @@ const KEY_PREDECESSORS_MAX = 1_024;
 export function upcomingJobs({ group, lanes }: WaitingJobs, batch: JobBatch, { from, to }: ExcerptRange, untilMs: number): number[] {
   const candidates: Candidate[] = [];
   for (let offset = group.nextUnfinished(from); offset < to; offset = group.nextUnfinished(offset + 1)) {
-    const candidate = candidateAt(group, batch, offset);
+    const candidate = candidateAt({ group, lanes }, batch, offset);
     if (candidate !== undefined && candidate.dueMs <= untilMs) candidates.push(candidate);
   }
   const countMax = Math.min(KEY_PREDECESSORS_MAX, PREDECESSORS_MAX / new Set(candidates.map(({ sequence }) => sequence)).size);
@@ -43,11 +43,12 @@ export function upcomingJobs({ group, lanes }: WaitingJobs, batch: JobBatch, { f
   return turns.flat();
 }
 
-function candidateAt(group: GroupState, batch: JobBatch, offset: number): Candidate | undefined {
+function candidateAt({ group, lanes }: WaitingJobs, batch: JobBatch, offset: number): Candidate | undefined {
   const position = batch.positionOf(offset);
   if (position < 0 || !group.isWaiting(offset) || batch.problem(position) !== undefined) return undefined;
   const tried = group.tried.get(offset);
   if (tried !== undefined) return { offset, dueMs: tried.dueMs, sequence: RETRIES };
   const job = batch.job(position);
-  return { offset, dueMs: job?.dueMs ?? 0, sequence: (group.isOrdered && batch.key(position)) || (job?.priority ?? 0) };
+  const tenant = lanes.hasTenantLimits && (job?.tenant || batch.key(position));
+  return { offset, dueMs: job?.dueMs ?? 0, sequence: (group.isOrdered && batch.key(position)) || tenant || (job?.priority ?? 0) };
 }

@@ -22,6 +22,7 @@ import { encodeJobIndex, type IndexedJob, type Occurrence } from "../../formats/
 import { keyHash } from "../../formats/record-codec.js";
 import { BatchIds, type IdGroups, type PlacedId } from "../ids/batch-ids.js";
 import { timeUnknown } from "../queue-services.js";
+import { tenantCheck } from "../tenants/tenant-id.js";
 import type { LedQueuePartition } from "./led-partition.js";
 
 /** A refusal names this many records, so that it fits into the trailers of a call. */
@@ -66,13 +67,15 @@ export class JobIntake {
     const jobs = given.map(({ position, keyHash: hash, options }): IndexedJob => {
       const { priority, delayMs, deliverAtMs, expiresAtMs, jobId, deduplicateMs, tenant, ttlMs } = options ?? NO_JOB_OPTIONS;
       const dueMs = delayMs > 0 ? nowMs + delayMs : deliverAtMs > nowMs ? deliverAtMs : 0;
+      const name = tenant === "" ? undefined : Buffer.from(tenant);
       const job = {
         position,
         priority,
         dueMs,
         expiresMs: ttlMs === undefined ? expiresAtMs : Math.min((dueMs || nowMs) + ttlMs, expiresAtMs || Number.POSITIVE_INFINITY),
         key: keys?.[position] ?? (hash ? keyHash(hash) : 0),
-        tenant: tenant === "" ? 0 : keyHash(murmur2(Buffer.from(tenant))),
+        tenant: name === undefined ? 0 : keyHash(murmur2(name)),
+        tenantCheck: name === undefined || (services.view.ready && services.view.featureLevel < JOB_FEATURES_LEVEL) ? 0 : tenantCheck(name),
         jobId,
         uniqueUntilMs: options?.idMode ? 0 : nowMs + (deduplicateMs || queueLimits.deduplicateMs),
         isDuplicate: false,

@@ -2,6 +2,7 @@ import { amqpLimits } from "../../../base/amqp/amqp-limits.js";
 import { queueLimits } from "../../../base/limits.js";
 import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import { OffsetSet } from "../../formats/offset-set.js";
+import { TenantState } from "../tenants/tenant-state.js";
 import { AmqpGroupState, type SavedAmqpGroup } from "./amqp-group-state.js";
 import { DeadLetters, JOB_BYTES } from "./dead-letters.js";
 import { Lease, type SavedLease } from "./lease.js";
@@ -38,6 +39,8 @@ interface SavedGroup {
   readonly filterVersion?: number;
   readonly filteredTo?: number;
   readonly amqp?: SavedAmqpGroup;
+  /** Whether a `TenantState` follows. */
+  readonly hasTenants?: true;
 }
 
 /** The dead letters of an AMQP queue that may wait for their exchange. */
@@ -71,6 +74,8 @@ export class GroupState {
   amqp: AmqpGroupState | undefined;
   /** Called before a range is finished. */
   onFinish: ((from: number, to: number, how: Finish) => void) | undefined;
+  /** Absent until `useTenants` is called. */
+  tenants: TenantState | undefined;
   /** All records from this offset on are unfinished, so an append does not change the state. */
   #next: number;
   /** The unfinished records before `#next`. */
@@ -91,6 +96,11 @@ export class GroupState {
   /** Whether no worker holds a job. */
   get isUnworked(): boolean {
     return this.leases.size === 0;
+  }
+
+  useTenants(): TenantState {
+    this.tenants ??= new TenantState();
+    return this.tenants;
   }
 
   isUnfinished(offset: number): boolean {
@@ -168,9 +178,11 @@ export class GroupState {
       filterVersion: this.filterVersion || undefined,
       filteredTo: this.filteredTo || undefined,
       amqp: this.amqp?.save(),
+      hasTenants: (this.tenants?.size ?? 0) > 0 || undefined,
     };
     writer.text(JSON.stringify({ isOrdered: this.isOrdered, next: this.#next, totals, leases, ...newer }));
     for (const part of [this.#unfinished, this.leased, this.tried, this.dead]) part.write(writer);
+    if (newer.hasTenants) this.tenants?.write(writer);
   }
 
   static read(reader: ByteReader): GroupState {
@@ -183,8 +195,9 @@ export class GroupState {
     group.filteredTo = newer.filteredTo ?? 0;
     group.amqp = newer.amqp && new AmqpGroupState(newer.amqp);
     Object.assign(group.totals, totals);
-    for (const saved of leases) group.leases.set(saved.id, Lease.restore(saved));
+    for (const saved of leases) group.leases.set(saved.id, Lease.restore(saved, saved.tenants && group.useTenants()));
     for (const part of [group.#unfinished, group.leased, group.tried, group.dead]) part.read(reader);
+    if (newer.hasTenants) group.useTenants().read(reader);
     return group;
   }
 }

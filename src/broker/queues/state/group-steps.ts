@@ -109,6 +109,10 @@ export class GroupSteps {
       case "restore":
         this.#restore(step);
         break;
+      case "pause-tenants":
+      case "sweep-tenants":
+        this.#result.count = this.#group.useTenants().apply(step);
+        break;
       case "drain":
         this.#drain();
         break;
@@ -196,9 +200,10 @@ export class GroupSteps {
     group.unusedUntilMs = 0;
     group.lastStartMs = step.startMs ?? group.lastStartMs;
     const jobs = refused.length === 0 ? step : someJobs(step, (offset) => !refused.includes(offset));
+    if (jobs.tenants !== undefined) group.useTenants().leased(step.lease, jobs.tenants, step.tenantStartMs);
     group.leases.set(
       step.lease,
-      new Lease({ id: step.lease, worker: step.worker, leaseMs: step.leaseMs, sinceMs: this.#context.timeMs, retries: step.retries }, jobs),
+      new Lease({ id: step.lease, worker: step.worker, leaseMs: step.leaseMs, sinceMs: this.#context.timeMs, retries: step.retries }, jobs, group.tenants),
     );
     this.#context.observer?.started(jobs.offsets);
   }
@@ -212,6 +217,7 @@ export class GroupSteps {
       if (held.has(offset)) return false;
       const position = lease?.find(offset) ?? -1;
       if (lease === undefined || position < 0) return this.#settleLate(step, offset);
+      if (step.ending === "released") this.#group.tenants?.released(lease, lease.tenantAt(position), this.#context.timeMs);
       lease.remove(position);
       this.#group.leased.delete(offset);
       const job = this.#group.tried.get(offset);

@@ -1,4 +1,5 @@
 import { fromDifferences, toDifferences } from "../../formats/bytes.js";
+import type { TenantState } from "../tenants/tenant-state.js";
 import type { OwnRetries } from "./own-retries.js";
 
 export interface LeaseTerms {
@@ -15,17 +16,19 @@ export interface LeasedJobs {
   readonly offsets: readonly number[];
   readonly priorities?: readonly number[] | undefined;
   readonly keys?: readonly number[] | undefined;
+  /** Only if the jobs were leased under limits for each tenant. */
+  readonly tenants?: readonly number[] | undefined;
 }
 
 export type SavedLease = LeaseTerms & LeasedJobs;
 
 /** Returns the jobs at the positions for which `isKept` is true. */
-export function someJobs({ offsets, priorities, keys }: LeasedJobs, isKept: (offset: number) => boolean): LeasedJobs {
+export function someJobs({ offsets, priorities, keys, tenants }: LeasedJobs, isKept: (offset: number) => boolean): LeasedJobs {
   const kept = offsets.map(isKept);
   const filter = (_: number, at: number): boolean => kept[at] === true;
   return kept.includes(false)
-    ? { offsets: offsets.filter(filter), priorities: priorities?.filter(filter), keys: keys?.filter(filter) }
-    : { offsets, priorities, keys };
+    ? { offsets: offsets.filter(filter), priorities: priorities?.filter(filter), keys: keys?.filter(filter), tenants: tenants?.filter(filter) }
+    : { offsets, priorities, keys, tenants };
 }
 
 type Distances = number[] | Int16Array;
@@ -52,9 +55,11 @@ export class Lease implements LeaseTerms {
   #distances: Distances;
   #priorities: readonly number[] | undefined;
   #keys: readonly number[] | undefined;
+  #tenants: readonly number[] | undefined;
+  readonly #tenantState: TenantState | undefined;
   #size: number;
 
-  constructor({ id, worker, leaseMs, sinceMs, retries }: LeaseTerms, { offsets, priorities, keys }: LeasedJobs) {
+  constructor({ id, worker, leaseMs, sinceMs, retries }: LeaseTerms, { offsets, priorities, keys, tenants }: LeasedJobs, tenantState?: TenantState) {
     this.id = id;
     this.worker = worker;
     this.leaseMs = leaseMs;
@@ -64,11 +69,13 @@ export class Lease implements LeaseTerms {
     this.#distances = distancesOf(offsets, this.#base);
     this.#priorities = priorities;
     this.#keys = keys;
+    this.#tenants = tenants;
+    this.#tenantState = tenantState;
     this.#size = offsets.length;
   }
 
-  static restore(saved: SavedLease): Lease {
-    return new Lease(saved, { ...saved, offsets: fromDifferences(saved.offsets) });
+  static restore(saved: SavedLease, tenantState?: TenantState): Lease {
+    return new Lease(saved, { ...saved, offsets: fromDifferences(saved.offsets) }, tenantState);
   }
 
   /** The number of jobs that are not settled. */
@@ -81,7 +88,8 @@ export class Lease implements LeaseTerms {
     const offsets: number[] = [];
     for (const distance of this.#distances) if (distance >= 0) offsets.push(this.#base + distance);
     const isUnsettled = (_: number, at: number): boolean => (this.#distances[at] as number) >= 0;
-    return { offsets, priorities: this.#priorities?.filter(isUnsettled), keys: this.#keys?.filter(isUnsettled) };
+    const tenants = this.#tenants && { tenants: this.#tenants.filter(isUnsettled) };
+    return { offsets, priorities: this.#priorities?.filter(isUnsettled), keys: this.#keys?.filter(isUnsettled), ...tenants };
   }
 
   /** Returns the position of an unsettled job, or -1. The position is valid until the next call to `compact`. */
@@ -115,6 +123,10 @@ export class Lease implements LeaseTerms {
     return this.#keys?.[position] ?? 0;
   }
 
+  tenantAt(position: number): number {
+    return this.#tenants?.[position] ?? 0;
+  }
+
   /** Settles `count` consecutive jobs. */
   remove(position: number, count = 1): void {
     const distances = this.#distances;
@@ -123,16 +135,19 @@ export class Lease implements LeaseTerms {
     if (distances instanceof Int16Array) for (let at = position; at < end; at++) distances[at] = -1 - (distances[at] as number);
     else for (let at = position; at < end; at++) distances[at] = -1 - (distances[at] as number);
     this.#size -= count;
+    const observer = this.#tenants && this.#tenantState?.observer;
+    if (observer !== undefined) for (let at = position; at < end; at++) observer.ended(this.tenantAt(at));
   }
 
   /** Frees the memory of settled jobs if they are many. */
   compact(): void {
     if (this.#size * 3 >= this.#distances.length * 2) return;
-    const { offsets, priorities, keys } = this.jobs;
+    const { offsets, priorities, keys, tenants } = this.jobs;
     this.#distances = distancesOf(offsets, this.#base);
     // A filtered array has spare capacity, and its copy has none.
     this.#priorities = priorities?.slice();
     this.#keys = keys?.slice();
+    this.#tenants = tenants?.slice();
   }
 
   save(): SavedLease {

@@ -8,6 +8,7 @@ import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
 import { checkVersion } from "../../formats/job-index.js";
 import type { FlowStep } from "../flows/flow-steps.js";
+import type { TenantStep } from "../tenants/tenant-state.js";
 import type { AmqpStep } from "./amqp-group-state.js";
 import type { OwnRetries } from "./own-retries.js";
 
@@ -45,6 +46,9 @@ export interface GrantStep {
   readonly startMs?: number;
   /** From feature level 9 on. */
   readonly retries?: readonly OwnRetries[] | undefined;
+  /** In a group with limits for each tenant: the tenant of each job, and the time of the grant if their rate is slow. From feature level 9 on. */
+  readonly tenants?: readonly number[] | undefined;
+  readonly tenantStartMs?: number | undefined;
 }
 
 /**
@@ -132,6 +136,7 @@ export type GroupStep =
       readonly offsets?: readonly number[];
     }
   | FollowDeadStep
+  | TenantStep
   /** Finishes jobs whose records a restore will append. From feature level 6 on. */
   | (FinishedJobs & { readonly kind: "restore"; readonly group: number })
   /** Discards all jobs that wait. */

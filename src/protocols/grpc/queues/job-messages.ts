@@ -23,6 +23,7 @@ export function jobsOf(group: number, lease: LeaseDelivery): (Init<JobMessage> &
       attempt: (lease.earlierAttempts[at] ?? 0) + 1,
       priority: lease.priorities[at],
       jobId: lease.jobIds[at],
+      tenant: lease.tenants?.[at],
       wantsResult: lease.wantsResults || undefined,
     };
   });

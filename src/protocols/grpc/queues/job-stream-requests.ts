@@ -22,16 +22,16 @@ export function parseResults(results: readonly JobResult[], queueId: number): To
   const lastByPartition = new Map<number, TokenSettlement>();
   for (const [at, result] of results.entries()) {
     const { partition, leaseId, offset } = ownToken(result.token, `results[${at}].token`, queueId);
-    const { outcome, error, delayMs, progress, results: returned, stack } = resultFields(result, `results[${at}]`);
+    const { outcome, error, delayMs, progress, results: returned, stack, pauseTenantMs } = resultFields(result, `results[${at}]`);
     const last = lastByPartition.get(partition);
     const isSame = last?.leaseId === leaseId && last.outcome === outcome && last.error === error && last.delayMs === delayMs && last.progress === progress;
     // A job that occurs twice gets a verdict of its own each time.
-    if (isSame && stack === undefined && hasRoom(last, returned) && offset > (last.offsets.at(-1) as number)) {
+    if (isSame && last.pauseTenantMs === pauseTenantMs && stack === undefined && hasRoom(last, returned) && offset > (last.offsets.at(-1) as number)) {
       last.offsets.push(offset);
       last.tokens.push(result.token);
       last.results?.push(returned?.[0] ?? null);
     } else {
-      const reported = { ...(returned && { results: [...returned] }), ...(stack && { stack }) };
+      const reported = { ...(returned && { results: [...returned] }), ...(stack && { stack }), ...(pauseTenantMs && { pauseTenantMs }) };
       const settlement = { ...reported, partition, leaseId, offsets: [offset], tokens: [result.token], outcome, error, delayMs, progress };
       lastByPartition.set(partition, settlement);
       settlements.push(settlement);

@@ -44,7 +44,8 @@ export function resultFields(result: Omit<JobResult, "token" | "result"> & Parti
   if (progress !== undefined && !(progress >= 0 && progress <= 1)) refuseField(`${field}.progress`, `is ${progress}`, "it must be from 0 to 1");
   const delayMs = integer(result.delayMs, `${field}.delay_ms`, 0, queueLimits.delayMs);
   const reported = outcome === "done" ? singleResult(result.result) : result.stack && { stack: shortened(result.stack, resultLimits.stackLength) };
-  return { outcome, error: shortened(error), delayMs, progress, ...reported };
+  const pause = result.pauseTenantMs ? { pauseTenantMs: integer(result.pauseTenantMs, `${field}.pause_tenant_ms`, 0, queueLimits.delayMs) } : undefined;
+  return { outcome, error: shortened(error), delayMs, progress, ...reported, ...pause };
 }
 
 /** Copies the beginning, because a slice keeps the whole text in memory, and thousands of results may wait for a leader. */

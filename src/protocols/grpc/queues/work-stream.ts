@@ -118,7 +118,7 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
 
   deliver(lease: LeaseDelivery): void {
     this.#used += lease.offsets.length;
-    const idBytes = lease.jobIds.reduce((sum, { length }) => sum + 3 * length, 0);
+    const idBytes = lease.jobIds.reduce((sum, { length }) => sum + 3 * length, (lease.tenants?.length ?? 0) * OFFSET_BYTES);
     if (!this.#isStopped) this.#add(lease.records.length + idBytes + (3 * lease.offsets.length + lease.expiresMs.length) * OFFSET_BYTES).leases.push(lease);
   }
 
@@ -234,6 +234,7 @@ function parseSettlement(message: SettlementMessage, at: number): Settlement {
     partition: partitionNumber(message.partition, `${field}.partition`),
     leaseId: integer(message.leaseId, `${field}.lease_id`, 1, Number.MAX_SAFE_INTEGER),
     offsets: message.offsets,
+    ...(message.tenant && { tenant: integer(message.tenant, `${field}.tenant`, 1, Number.MAX_SAFE_INTEGER) }),
     ...resultFields(message, field),
     ...resultList(message, field),
   };

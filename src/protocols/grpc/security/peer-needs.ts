@@ -42,6 +42,7 @@ export function toAskQueues(request: PeerRequest, lookup: Lookup): Permission[] 
     case "take":
       return onQueue("read", queueOf(lookup, request.group));
     case "borrow":
+    case "permits":
       return BROKERS_ONLY;
     default:
       return unreachable(request);

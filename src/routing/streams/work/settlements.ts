@@ -6,7 +6,7 @@ import type { NumberedSettlement, WorkReport } from "./work-channel.js";
 
 export type Answer = Omit<Verdict, "cancelled">;
 
-/** The error is that of `close`. `isRepeat`: an earlier attempt may have been applied. */
+/** The error is that of `close`, or the refusal of a pause. `isRepeat`: an earlier attempt may have been applied. */
 export type Answered = (outcome: Answer | QuireError, isRepeat: boolean) => void;
 
 interface Destination {
@@ -68,7 +68,7 @@ export class Settlements {
     if (pending === undefined) return;
     this.#unanswered.delete(id);
     // Even a missing partition is no final answer, because the view of that broker may lag. The work ends if its group is deleted.
-    if (outcome instanceof QuireError) this.#delayed.push(pending);
+    if (outcome instanceof QuireError && outcome.reason !== "INVALID_FIELD") this.#delayed.push(pending);
     else pending.answered(outcome, pending.attempts > 1);
   }
 
