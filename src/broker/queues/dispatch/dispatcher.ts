@@ -286,7 +286,7 @@ export class Dispatcher implements GroupObserver {
   finished(offset: number, how: Finish, job: TriedJob | undefined): void {
     if (this.leases.progress.size > 0) this.leases.progress.delete(offset);
     this.limits?.finished(offset);
-    this.tenants.gate?.finished(offset);
+    this.tenants.gate?.left(offset);
     // The job may have kept a limit from being free.
     if (job !== undefined || this.backlog > 0) this.wake();
     if (!this.#events.isWatched || how === "discarded" || how === "skipped") return;
@@ -299,6 +299,7 @@ export class Dispatcher implements GroupObserver {
     const { attempts: attempt, error, dueMs, deadReason } = job;
     if (why === "failed" || why === "lost") this.#events.add(why, offset, { attempt, error: why === "failed" ? error : "" });
     if (why === "released") this.allowance.returnedStarts += 1;
+    this.tenants.gate?.left(offset);
     this.limits?.returned(offset, deadReason !== undefined);
     if (deadReason !== undefined) return this.#deadLetters?.add(offset);
     this.counter.noteWaiting(job);

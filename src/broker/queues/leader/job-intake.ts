@@ -1,6 +1,7 @@
 import { crc32 } from "../../../base/algorithms/crc32.js";
 import { murmur2 } from "../../../base/algorithms/murmur2.js";
 import { QuireError } from "../../../base/errors.js";
+import { JOB_FEATURES_LEVEL } from "../../../base/feature-level.js";
 import { limits, queueLimits } from "../../../base/limits.js";
 import { flowLimits } from "../../../base/queues/flow-link.js";
 import {

@@ -160,7 +160,8 @@ export class TenantGate implements TenantObserver {
     };
   }
 
-  finished(offset: number): void {
+  /** The job is finished, or waits in a new place. */
+  left(offset: number): void {
     if (this.#lanes?.freeKeyOf(offset) === true) this.#owner.wake();
   }
 

@@ -169,7 +169,7 @@ export class TenantLanes extends JobLanes {
     this.#permitted.putBack(slot);
   }
 
-  /** Frees the key of a job that was finished in its line, because the next job of the key may have another tenant. Returns whether it had one. */
+  /** Frees the key of a job that was finished or rescheduled in its line, because the next job of the key may have another tenant. Returns whether it had one. */
   freeKeyOf(offset: number): boolean {
     const slot = this.#keyHolders.size === 0 ? undefined : this.#keyHolders.get(offset);
     if (slot === undefined) return false;
