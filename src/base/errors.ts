@@ -63,6 +63,9 @@ export const REASONS = {
   /** The worker does not hold the job, or no longer. */
   LEASE_LOST: row("FAILED_PRECONDITION", "never", "partition offset"),
   JOB_CANCELLED: row("FAILED_PRECONDITION", "never", "partition offset"),
+  JOB_FAILED: row("FAILED_PRECONDITION", "never", "partition offset outcome"),
+  JOB_NOT_FOUND: row("NOT_FOUND", "never", "topic group"),
+  RESULT_NOT_KEPT: row("FAILED_PRECONDITION", "never", "topic group"),
   /** The group's committed offset is above the first one that a transaction has processed. */
   ALREADY_PROCESSED: row("FAILED_PRECONDITION", "never", "topic partition group committed"),
   /** The program uses a transaction of the client after its end, or inside another one. */

@@ -103,11 +103,23 @@ export type { SendJobOptions } from "./produce/send-job-options.js";
 export type { Headers, Key, SendOptions, SendResult, TombstoneOptions } from "./produce/send-options.js";
 export type { Job, JobHandler } from "./queue/job.js";
 export type { JobEvents } from "./queue/job-events.js";
-export type { ListQueuesOptions, Queue } from "./queue/queue.js";
-export type { DeadReason, JobDescription, JobEvent, JobPlace, JobState, QueueDescription, QueueSummary, QueueTotals } from "./queue/queue-description.js";
+export type { ListJobsOptions, ListQueuesOptions, Queue } from "./queue/queue.js";
+export type {
+  DeadReason,
+  JobDescription,
+  JobDetails,
+  JobEvent,
+  JobOutcome,
+  JobPlace,
+  JobReference,
+  JobState,
+  QueueDescription,
+  QueueSummary,
+  QueueTotals,
+} from "./queue/queue-description.js";
 export type { ScheduleDescription, ScheduleOptions } from "./queue/schedules.js";
 export type { JobVerdict } from "./queue/verdicts.js";
-export type { QueueLimits, QueueOptions, QueueRetries, WorkOptions } from "./queue/work-options.js";
+export type { KeepFinished, QueueLimits, QueueOptions, QueueRetries, WorkOptions } from "./queue/work-options.js";
 export type { Worker } from "./queue/worker.js";
 export type { ClientState, Quire, TopicOptions } from "./quire.js";
 export type { Offsets, OffsetsOptions, ReadFrom, ReadOptions, ReadTo } from "./read/read-options.js";

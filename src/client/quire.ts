@@ -32,6 +32,7 @@ import { TopicWriter } from "./produce/topic-writer.js";
 import { TopicWriters } from "./produce/topic-writers.js";
 import { type ListQueuesOptions, listQueues } from "./queue/queue.js";
 import type { QueueDescription } from "./queue/queue-description.js";
+import { ResultWaits } from "./queue/result-waits.js";
 import { type ScheduleDescription, Schedules } from "./queue/schedules.js";
 import type { Worker } from "./queue/worker.js";
 import { Workers } from "./queue/workers.js";
@@ -83,6 +84,7 @@ export class Quire implements AsyncDisposable {
   readonly #members: MemberHandles;
   readonly #consumers: Consumers;
   readonly #workers: Workers;
+  readonly #resultWaits: ResultWaits;
   readonly #schedules: Schedules;
   readonly #requester: Requester;
   readonly #responders: Responders;
@@ -131,6 +133,7 @@ export class Quire implements AsyncDisposable {
       committer,
       closing,
     };
+    this.#resultWaits = new ResultWaits(shared);
     this.#workers = new Workers({ ...shared, transactions: this.#transactionRunner });
     this.#consumers = new Consumers({
       ...shared,
@@ -221,6 +224,7 @@ export class Quire implements AsyncDisposable {
       offsets: this.#offsets,
       consumers: this.#consumers,
       workers: this.#workers,
+      resultWaits: this.#resultWaits,
       schedules: this.#schedules,
       requester: this.#requester,
       responders: this.#responders,

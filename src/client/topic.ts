@@ -25,6 +25,7 @@ import type { TopicWriter, WriteRequest } from "./produce/topic-writer.js";
 import type { TopicWriters } from "./produce/topic-writers.js";
 import type { JobHandler } from "./queue/job.js";
 import { Queue } from "./queue/queue.js";
+import type { ResultWaits } from "./queue/result-waits.js";
 import type { ScheduleDescription, ScheduleOptions, Schedules } from "./queue/schedules.js";
 import { type ResolvedWorkOptions, resolveWorkOptions, type WorkOptions } from "./queue/work-options.js";
 import type { Worker } from "./queue/worker.js";
@@ -51,6 +52,7 @@ export interface TopicParts<Value> extends ReaderParts<Value> {
   readonly offsets: OffsetLookup;
   readonly consumers: Consumers;
   readonly workers: Workers;
+  readonly resultWaits: ResultWaits;
   readonly schedules: Schedules;
   readonly tracing: Tracing;
   readonly requester: Requester;

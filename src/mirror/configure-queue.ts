@@ -4,7 +4,7 @@ import type { QueueOptions, QueueSummary } from "../client/index.js";
 import { at, type MirrorContext } from "./mirror-context.js";
 
 const optionsOf = (
-  { order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, tenantLimits, strict, filter }: QueueSummary,
+  { order, afterDeadLetter, retries, deadLetterTopic, onExpiry, limits, tenantLimits, strict, filter, keepFinished }: QueueSummary,
   prefix = "",
 ): QueueOptions => ({
   order,
@@ -17,6 +17,7 @@ const optionsOf = (
   tenantLimits: tenantLimits ?? { concurrency: 0, rate: 0 },
   strict,
   filter: filter ?? null,
+  keepFinished: keepFinished ?? { ms: 0 },
 });
 
 /** Creates the copy of a queue group in a topic of the target, or updates its settings. */

@@ -134,6 +134,8 @@ export type QueueService = {
   readonly ListQueues: UnaryMethod<queue.ListQueuesRequest, queue.ListQueuesResponse>;
   readonly DeleteQueue: UnaryMethod<queue.DeleteQueueRequest, messages.Empty>;
   readonly DrainQueue: UnaryMethod<queue.DrainQueueRequest, queue.DrainQueueResponse>;
+  readonly GetJob: UnaryMethod<queue.GetJobRequest, queue.GetJobResponse>;
+  readonly AwaitJobs: UnaryMethod<queue.AwaitJobsRequest, queue.AwaitJobsResponse>;
   readonly ListJobs: UnaryMethod<queue.ListJobsRequest, queue.ListJobsResponse>;
   readonly CancelJob: UnaryMethod<queue.CancelJobRequest, queue.CancelJobResponse>;
   readonly RescheduleJob: UnaryMethod<queue.RescheduleJobRequest, queue.RescheduleJobResponse>;

@@ -80,6 +80,8 @@ const requests: Readonly<Record<string, object>> = {
   "QueueService.Take": { ...queue, max_jobs: 1, lease_ms: 1_000, max_wait_ms: 0 },
   "QueueService.DescribeQueue": queue,
   "QueueService.ListQueues": { ...queue, page_size: 10, page_token: "" },
+  "QueueService.GetJob": { ...queue, job: { job_id: "j", place: { partition: 0, offset: 0 } } },
+  "QueueService.AwaitJobs": { ...queue, jobs: [{ job_id: "j", place: { partition: 0, offset: 0 } }], max_wait_ms: 0 },
   "QueueService.ListJobs": { ...queue, state: 1, page_size: 10, page_token: "" },
   "QueueService.CancelJob": { ...queue, place: { partition: 0, offset: 0 } },
   "QueueService.RescheduleJob": { ...queue, place: { partition: 0, offset: 0 } },

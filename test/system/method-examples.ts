@@ -66,6 +66,8 @@ const dataExamples = (namedId: number): Example[] => [
   ["QueueService.ListQueues", {}, []],
   ["QueueService.DeleteQueue", { topic, group: "old" }, ["delete group old", "describe topic shop"]],
   ["QueueService.DrainQueue", queue, onQueue("delete")],
+  ["QueueService.GetJob", { ...queue, job: { jobId: "j" } }, ["describe group mailer", "read topic shop"]],
+  ["QueueService.AwaitJobs", { ...queue, jobs: [{ jobId: "j" }] }, ["describe group mailer", "read topic shop"]],
   ["QueueService.ListJobs", queue, ["describe group mailer", "read topic shop"]],
   ["QueueService.CancelJob", { ...queue, jobId: "j" }, onQueue("alter")],
   ["QueueService.RescheduleJob", { ...queue, jobId: "j" }, onQueue("alter")],

@@ -11,7 +11,23 @@ export const resultLimits = {
   heldBytesPerPartition: 32 * MIB,
   /** Longer stack traces are cut. */
   stackLength: 4_000,
+  /** The stack traces of one group and partition. Equal ones count once, and the oldest are dropped first. */
+  stacksBytes: 512 * KIB,
+  /** The finished jobs of all groups in a partition, because each of its snapshots contains them. */
+  finishedBytesPerPartition: 32 * MIB,
+  /** A step that discards a backlog lists only this many of its jobs as finished. */
+  discardedAtOnce: 10_000,
+  /** The jobs of one AwaitJobs request that have no place. Every partition is asked for each of them. */
+  idsAtOnce: 100,
+  waitMs: 60_000,
+  /** The waits for one group and partition at its leader, and those of one client. */
+  waits: 100_000,
+  searchLength: 256,
 } as const;
+
+/** How a finished job has ended. The position of each name is stored in snapshots. */
+export const JOB_OUTCOMES = ["done", "cancelled", "expired", "discarded", "duplicate"] as const;
+export type JobOutcome = (typeof JOB_OUTCOMES)[number];
 
 /** One result for each job, in base64. Null for a job without one. */
 export type EncodedResults = readonly (string | null)[];

@@ -1,8 +1,10 @@
 /** The settings of a queue group. `QueueSettings` in queue.proto describes each of them. */
+
 import { QuireError } from "../errors.js";
 import type { Filter } from "../filters/filter.js";
-import { limits, queueLimits } from "../limits.js";
+import { KIB, limits, MIB, queueLimits } from "../limits.js";
 import { checkTopicName } from "../names.js";
+import { resultLimits } from "./job-results.js";
 
 export interface QueueSettings {
   readonly orderByKey: boolean;
@@ -22,6 +24,9 @@ export interface QueueSettings {
   readonly tenantRatePeriodMs?: number;
   readonly strict: boolean;
   readonly paused: boolean;
+  /** Absent means the default. From feature level 9 on. */
+  readonly keepFinishedMs?: number;
+  readonly keepFinishedBytes?: number;
   /** Absent means 0. From feature level 9 on. */
   readonly abandonAfterMs?: number;
   /** In normal form; absent if every record is a job. In a change, `{}` stands for no filter. From feature level 9 on. */
@@ -30,6 +35,8 @@ export interface QueueSettings {
 
 /** The defaults and bounds of the settings that are numbers. */
 export const QUEUE_NUMBERS = {
+  keepFinishedMs: { value: 0, min: 0, max: queueLimits.delayMs },
+  keepFinishedBytes: { value: 8 * MIB, min: 256 * KIB, max: resultLimits.finishedBytesPerPartition },
   failuresMax: { value: 3, min: 1, max: 1_000_000 },
   retryDelayMsMin: { value: 1_000, min: 1, max: queueLimits.delayMs },
   retryDelayMsMax: { value: 3_600_000, min: 1, max: queueLimits.delayMs },
@@ -73,6 +80,18 @@ export const hasTenantLimits = ({ tenantConcurrencyMax = 0, tenantRateMax = 0 }:
 
 /** Whether a job is sent only after its lease is committed. Order and limits depend on it, because a new leader must know every running job. */
 export const isStrict = (settings: QueueSettings): boolean => settings.strict || settings.orderByKey || isLimited(settings) || hasTenantLimits(settings);
+
+/** Returns how long and how many finished jobs a group keeps, with the defaults. */
+export const keepingOf = ({
+  keepFinishedMs = 0,
+  keepFinishedBytes = QUEUE_NUMBERS.keepFinishedBytes.value,
+}: Pick<QueueSettings, "keepFinishedMs" | "keepFinishedBytes">) => ({ keepFinishedMs, keepFinishedBytes });
+
+/** Whether the settings differ from these defaults, and therefore need feature level 9. */
+export function changesKeeping(settings: Partial<QueueSettings>): boolean {
+  const { keepFinishedMs, keepFinishedBytes } = keepingOf(settings);
+  return keepFinishedMs > 0 || keepFinishedBytes !== QUEUE_NUMBERS.keepFinishedBytes.value;
+}
 
 /** Checks the numbers of a request. @throws QuireError INVALID_SETTING */
 export function checkQueueNumbers(given: Partial<QueueSettings>): void {

@@ -7,7 +7,7 @@ import { readPage } from "./state/marks.js";
 import { isOnlyRescheduled } from "./state/tried-jobs.js";
 
 /** The number of bytes of a key or value that a list shows. */
-const PREVIEW_BYTES = 256;
+export const PREVIEW_BYTES = 256;
 const PAGES_PER_SLICE = 100;
 
 /** Returns the first jobs of one state in a partition, from an offset on. A list shorter than `countMax` tells the caller that the partition has no more. */
@@ -74,14 +74,20 @@ function plainOffsets({ state, partition, filter }: Dispatcher, from: number, co
   return offsets;
 }
 
-function describeJob({ state, partition, group, leases }: Dispatcher, listed: JobState | "blocked", batch: JobBatch, offset: number): ListedJob {
-  const at = batch.positionOf(offset);
-  const job = batch.job(at);
+/** `batch` is undefined if the log lacks the record. */
+export function describeJob(
+  { state, partition, group, leases }: Dispatcher,
+  listed: JobState | "blocked" | "finished",
+  batch: JobBatch | undefined,
+  offset: number,
+): ListedJob {
+  const at = batch?.positionOf(offset) ?? 0;
+  const job = batch?.job(at);
   const tried = state.tried.get(offset);
   const letter = state.dead.get(offset);
   const lease = state.leaseOf(offset);
-  const record = batch.problem(at) === undefined ? partition.services.records.decode(batch.slice(at, at)) : undefined;
-  const dueMs = partition.state.flows?.blocked.has(offset) === true ? 0 : tried?.dueMs || job?.dueMs || batch.acceptedMs(at);
+  const record = batch !== undefined && batch.problem(at) === undefined ? partition.services.records.decode(batch.slice(at, at)) : undefined;
+  const dueMs = partition.state.flows?.blocked.has(offset) === true ? 0 : tried?.dueMs || job?.dueMs || batch?.acceptedMs(at) || 0;
   return {
     partition: partition.partition,
     offset,

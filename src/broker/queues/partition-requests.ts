@@ -9,6 +9,9 @@ import { currentJob } from "./ids/current-job.js";
 import { listJobs } from "./list-jobs.js";
 import type { PartitionAnswer, PartitionRequest, PartitionRequests } from "./queues-port.js";
 import { rescheduleJob } from "./reschedule-job.js";
+import { findJobs } from "./results/find-jobs.js";
+import { describeEnded, inspectJob } from "./results/inspect-job.js";
+import { newestJobs } from "./results/newest-jobs.js";
 
 export async function answerRequest(dispatcher: Dispatcher, request: PartitionRequest): Promise<PartitionAnswer<keyof PartitionRequests>> {
   switch (request.kind) {
@@ -19,6 +22,14 @@ export async function answerRequest(dispatcher: Dispatcher, request: PartitionRe
       return await new Promise((resolve, reject) => {
         dispatcher.leases.settle(request, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome)), true);
       });
+    case "find":
+      return await findJobs(dispatcher, request);
+    case "inspect":
+      return await inspectJob(dispatcher, request);
+    case "newest":
+      return newestJobs(dispatcher, request);
+    case "describe":
+      return await describeEnded(dispatcher, request);
     case "list":
       return await listJobs(dispatcher, request.state, request.from, request.countMax);
     case "cancel":

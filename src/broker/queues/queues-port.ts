@@ -3,7 +3,7 @@
 import type { DeathReason } from "../../base/amqp/death-reason.js";
 import type { ServedQueue } from "../../base/amqp/topology.js";
 import type { QuireError } from "../../base/errors.js";
-import type { EncodedResults } from "../../base/queues/job-results.js";
+import type { EncodedResults, JobOutcome } from "../../base/queues/job-results.js";
 import type { PrioritySet } from "../../base/queues/priority-share.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { DecodedRecord } from "../formats/record-codec.js";
@@ -133,6 +133,50 @@ export interface ListedJob {
   readonly key: string | undefined;
   readonly value: string | undefined;
   readonly valueBytes: number;
+  /** Only for a finished job. The preview is in base64. */
+  readonly outcome?: JobOutcome;
+  readonly resultPreview?: string;
+  readonly resultBytes?: number;
+}
+
+/** Names a job in a partition. With both fields, it is the job at the offset, or the one that has replaced it. */
+export interface JobName {
+  readonly offset?: number | undefined;
+  readonly jobId?: string | undefined;
+}
+
+/** Like `AwaitedJob` in queue.proto. */
+export interface FoundJob {
+  readonly offset: number;
+  readonly outcome?: JobOutcome | "dead" | "forgotten";
+  readonly timeMs?: number;
+  /** In base64. */
+  readonly result?: string;
+  readonly error?: string;
+  readonly deadReason?: DeadReason | undefined;
+}
+
+export interface JobDetails {
+  readonly job: ListedJob;
+  readonly state: JobState | "blocked" | "finished";
+  readonly stack: string;
+  /** In base64. */
+  readonly result: string;
+}
+
+export type EndedState = "dead" | "finished";
+
+/** The position of an ended job in a list that begins with the highest. */
+export type EndKey = readonly [timeMs: number, partition: number, offset: number];
+
+/** The requests that look jobs up. They change nothing. From feature level 9 on. */
+export interface LookupRequests {
+  /** Returns null for an unknown job. After `bytesMax` of results, further jobs come without their outcome. */
+  find(request: { readonly jobs: readonly JobName[]; readonly bytesMax: number }): readonly (FoundJob | null)[];
+  inspect(request: JobName): JobDetails | null;
+  newest(request: { readonly state: EndedState; readonly below: EndKey; readonly countMax: number }): readonly EndKey[];
+  /** Leaves out the jobs that are no longer in the state. */
+  describe(request: { readonly state: EndedState; readonly offsets: readonly number[] }): readonly ListedJob[];
 }
 
 /** The state of a group in some of its partitions. */
@@ -168,7 +212,7 @@ export interface AmqpRequests {
 }
 
 /** The requests for one partition of a group, with their answers. */
-export interface PartitionRequests extends AmqpRequests {
+export interface PartitionRequests extends AmqpRequests, LookupRequests {
   /** With `filterVersion`, the request fails with NOT_READY until the partition has that version of the filter or a later one. */
   begin(request: { readonly filterVersion?: number }): null;
   settle(request: Omit<Settlement, "partition">): Verdict;

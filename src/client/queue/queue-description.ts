@@ -1,12 +1,13 @@
 import type { AmqpName } from "../../base/amqp/topology.js";
 import { type Filter, normalFilter } from "../../base/filters/filter.js";
+import { keepingOf } from "../../base/queues/queue-settings.js";
 import { tenantLimitsOf } from "../../base/queues/tenant-limits.js";
 import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/messages/queue-messages.js";
 import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
-import type { QueueLimits, QueueOptions, QueueRetries } from "./work-options.js";
+import type { KeepFinished, QueueLimits, QueueOptions, QueueRetries } from "./work-options.js";
 
 /** A queue group with its settings. */
-export interface QueueSummary extends Required<Omit<QueueOptions, "retries" | "limits" | "tenantLimits" | "abandonAfterMs" | "filter">> {
+export interface QueueSummary extends Required<Omit<QueueOptions, "retries" | "limits" | "tenantLimits" | "abandonAfterMs" | "filter" | "keepFinished">> {
   readonly topic: string;
   readonly group: string;
   readonly paused: boolean;
@@ -16,6 +17,8 @@ export interface QueueSummary extends Required<Omit<QueueOptions, "retries" | "l
   readonly tenantLimits?: Required<QueueLimits>;
   /** Absent if the group is never abandoned. */
   readonly abandonAfterMs?: number;
+  /** Absent if the group keeps no finished jobs. */
+  readonly keepFinished?: Required<KeepFinished>;
   /** Absent if every record is a job. */
   readonly filter?: Filter;
   /** Present if the group serves an AMQP queue, whose arguments and policy then apply. */
@@ -90,7 +93,7 @@ export interface JobDescription extends JobPlace {
   readonly priority: number;
   /** The number of attempts, including a running one. */
   readonly attempts: number;
-  /** When the job is or was due, has begun, or has died, in milliseconds since 1970. */
+  /** When the job is or was due, has begun, or has ended, in milliseconds since 1970. */
   readonly timeMs: number | undefined;
   /** The last error. Reason, error and time are known for the newest 1,000 dead letters of a partition, and otherwise only in the dead-letter topic. */
   readonly error: string | undefined;
@@ -106,6 +109,25 @@ export interface JobDescription extends JobPlace {
   readonly valuePreview: Uint8Array | undefined;
   /** The size of the whole value. */
   readonly valueBytes: number;
+  /** How a finished job has ended. A job that is `done` has an `error` only in place of its result. */
+  readonly outcome?: JobOutcome;
+  /** The first 256 bytes of the result of a finished job, and its whole size. `Queue.job` returns the result itself. */
+  readonly resultPreview?: Uint8Array;
+  readonly resultBytes?: number;
+}
+
+/** A replaced job counts as `cancelled`. */
+export type JobOutcome = "done" | "cancelled" | "expired" | "discarded" | "duplicate";
+
+/** A `jobId`, which names the newest job with it, or the result of `send`. The result of a duplicate names the original. */
+export type JobReference = string | (JobPlace & { readonly duplicateOf?: number });
+
+export interface JobDetails<Result = unknown> extends JobDescription {
+  readonly state: JobState | "blocked" | "finished";
+  /** The stack trace of `error`, unless the job is finished or newer traces have displaced it. */
+  readonly stack: string | undefined;
+  /** What the handler has returned, after a round trip through JSON. A result in another format is a `Buffer`. */
+  readonly result: Result | undefined;
 }
 
 /**
@@ -128,6 +150,7 @@ export interface JobEvent extends JobPlace {
 export function queueSummary({ topic, group, settings, amqpQueue }: QueueMessage): QueueSummary {
   const { failuresMax = 0, retryDelayMsMin = 0, retryDelayMsMax = 0, lostLeasesMax = 0, concurrencyMax = 0, rateMax = 0, ratePeriodMs = 0 } = settings ?? {};
   const tenantLimits = tenantLimitsOf(settings ?? {});
+  const { keepFinishedMs: ms, keepFinishedBytes: bytes } = keepingOf(settings ?? {});
   const filter = normalFilter(settings?.filter);
   return {
     topic,
@@ -143,6 +166,7 @@ export function queueSummary({ topic, group, settings, amqpQueue }: QueueMessage
     strict: settings?.strict ?? false,
     ...(settings?.abandonAfterMs ? { abandonAfterMs: settings.abandonAfterMs } : {}),
     ...(filter && { filter }),
+    ...(ms > 0 && { keepFinished: { ms, bytes } }),
     ...(amqpQueue && { amqpQueue }),
   };
 }
@@ -166,6 +190,8 @@ export const jobDescription = (job: ListedJobMessage): JobDescription => ({
   keyPreview: job.key,
   valuePreview: job.value,
   valueBytes: job.valueBytes,
+  ...(job.outcome && { outcome: job.outcome as JobOutcome }),
+  ...(job.resultBytes > 0 && { resultPreview: job.resultPreview, resultBytes: job.resultBytes }),
 });
 
 function reasonsOf(reason: string): Pick<JobDescription, "deadReason" | "amqpDeadReason"> {

@@ -1,6 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
-import { JOB_STATE_NAMES, type QueueMessage } from "../../wire/messages/queue-messages.js";
+import { DELAY_MS_MAX } from "../../base/waiting.js";
+import { JOB_STATE_NAMES, type JobReferenceMessage, type QueueMessage } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
@@ -9,9 +10,12 @@ import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { jobOptionsOf, type SendJobOptions } from "../produce/send-job-options.js";
 import { configureQueue, type QueueConfiguration } from "./configure-queue.js";
 import { JobEvents, type JobEventsParts } from "./job-events.js";
+import { checkResultsLevel, getJob, referenceToId, resultOf } from "./job-lookup.js";
 import {
   type JobDescription,
+  type JobDetails,
   type JobPlace,
+  type JobReference,
   type JobState,
   jobDescription,
   type QueueDescription,
@@ -19,6 +23,7 @@ import {
   queueDescription,
   queueSummary,
 } from "./queue-description.js";
+import type { ResultWaits } from "./result-waits.js";
 import { checkQueueName, isSecond, QUEUE_NAMES, type QueueOptions, rethrowWithOptionName, settingsOf } from "./work-options.js";
 
 export interface ListQueuesOptions extends CallLimits {
@@ -28,6 +33,22 @@ export interface ListQueuesOptions extends CallLimits {
   readonly group?: string;
 }
 
+export interface ListJobsOptions extends CallLimits {
+  /** Default: 100. */
+  readonly limit?: number;
+  /** Sorts dead letters by their time, as finished jobs always are. */
+  readonly order?: "newest";
+  /** Only jobs whose id, error, key preview or value preview contains this text, in any case. About the first 10,000 jobs are examined. */
+  readonly search?: string;
+}
+
+/** @internal */
+export interface QueueParts extends JobEventsParts {
+  readonly resultWaits: ResultWaits;
+}
+
+/** A page of a search examines up to 1,000 jobs. */
+const SEARCH_PAGES = 10;
 const LIMIT_NAMES = ["timeoutMs", "signal"];
 const COUNT = { value: 100, min: 1, max: Number.MAX_SAFE_INTEGER };
 
@@ -35,10 +56,10 @@ const COUNT = { value: 100, min: 1, max: Number.MAX_SAFE_INTEGER };
 export class Queue {
   readonly topic: string;
   readonly group: string;
-  readonly #parts: JobEventsParts;
+  readonly #parts: QueueParts;
 
   /** @internal */
-  constructor(topic: string, group: string, parts: JobEventsParts) {
+  constructor(topic: string, group: string, parts: QueueParts) {
     checkQueueName(group);
     this.topic = topic;
     this.group = group;
@@ -86,19 +107,46 @@ export class Queue {
     await deleteOnce((onOutcomeUnknown) => this.#calls.call(queueService.DeleteQueue, this.#name, this.#limits(limits), onOutcomeUnknown));
   }
 
-  /** Returns the first `limit` jobs in a state (default 100), sorted by partition and offset. */
-  async jobs(state: JobState | "blocked", options: CallLimits & { readonly limit?: number } = {}): Promise<readonly JobDescription[]> {
-    checkNames("jobs", options, [...LIMIT_NAMES, "limit"]);
+  /** Looks a job up by its `jobId` or by the result of `send`. Returns undefined if it is unknown, or finished and not kept (see `keepFinished`). */
+  async job<Result = unknown>(job: JobReference, limits: CallLimits = {}): Promise<JobDetails<Result> | undefined> {
+    checkNames("job", limits, LIMIT_NAMES);
+    return (await getJob(this.#parts.metadata, { ...this.#name, job: referenceTo(job) }, limits)) as JobDetails<Result> | undefined;
+  }
+
+  /**
+   * Waits until a job is done, through retries and failovers, and returns what its handler has returned. The group needs `keepFinished`. An id follows a
+   * replaced job to its successor. `timeoutMs` limits the whole wait, which has no limit by default.
+   *
+   * @throws QuireError JOB_FAILED, JOB_CANCELLED, JOB_NOT_FOUND, RESULT_NOT_KEPT, DEADLINE
+   */
+  async result<Result = unknown>(job: JobReference, limits: CallLimits = {}): Promise<Result> {
+    checkNames("result", limits, LIMIT_NAMES);
+    if (limits.timeoutMs !== undefined) checkNumber("timeoutMs", limits.timeoutMs, { value: 0, min: 1, max: DELAY_MS_MAX });
+    const named = { ...this.#name, job: referenceTo(job) };
+    await checkResultsLevel(this.#parts.metadata, limits);
+    return resultOf(named, await this.#parts.resultWaits.ended(named, limits)) as Result;
+  }
+
+  /** Returns the first `limit` jobs in a state (default 100), sorted by partition and offset. Finished jobs come newest first. */
+  async jobs(state: JobState | "blocked" | "finished", options: ListJobsOptions = {}): Promise<readonly JobDescription[]> {
+    checkNames("jobs", options, [...LIMIT_NAMES, "limit", "order", "search"]);
+    const { order, search = "" } = options;
+    const newestFirst = order !== undefined;
+    if (typeof search !== "string") refuse("search", `search must be a text, not ${typeof search}`);
+    if (newestFirst && !(order === "newest" && (state === "dead" || state === "finished")))
+      refuse("order", `order is ${JSON.stringify(order)} for ${state} jobs; the only order is "newest", for dead and finished ones`);
     if (!JOB_STATE_NAMES.includes(state)) refuse("state", `state is ${JSON.stringify(state)}; use one of ${JOB_STATE_NAMES.join(", ")}`);
     const limit = checkNumber("limit", options.limit ?? COUNT.value, COUNT);
+    if (state === "finished" || newestFirst || search !== "") await checkResultsLevel(this.#parts.metadata, options);
     const jobs: JobDescription[] = [];
+    let pagesLeft = search === "" ? Number.POSITIVE_INFINITY : SEARCH_PAGES;
     let pageToken = "";
     do {
       const request = { ...this.#name, state: JOB_STATE_NAMES.indexOf(state), pageSize: Math.min(limit - jobs.length, queueLimits.jobsAtOnce), pageToken };
-      const page = await this.#calls.call(queueService.ListJobs, request, options);
+      const page = await this.#calls.call(queueService.ListJobs, { ...request, newestFirst, search }, options);
       jobs.push(...page.jobs.map(jobDescription));
       pageToken = page.nextPageToken;
-    } while (pageToken !== "" && jobs.length < limit);
+    } while (pageToken !== "" && jobs.length < limit && --pagesLeft > 0);
     return jobs;
   }
 
@@ -106,7 +154,7 @@ export class Queue {
    * Cancels a job, given by its `jobId` or by the result of `send`. Returns the state in which it was: a `running` job's signal is aborted, and it does not run
    * again. Returns undefined if the job is unknown, finished or a dead letter. The result of a duplicate `send` cancels the first job with its id.
    */
-  async cancel(job: JobName, limits: CallLimits = {}): Promise<"waiting" | "running" | undefined> {
+  async cancel(job: JobReference, limits: CallLimits = {}): Promise<"waiting" | "running" | undefined> {
     const which = whichJob(job);
     const { cancelled, wasRunning } = await this.#calls.call(queueService.CancelJob, { ...this.#name, ...which }, this.#limits(limits), () => {});
     return !cancelled ? undefined : wasRunning ? "running" : "waiting";
@@ -117,7 +165,7 @@ export class Queue {
    *
    * @throws QuireError QUOTA_EXCEEDED if too many jobs of the partition are rescheduled or have failed
    */
-  async reschedule(job: JobName, options: CallLimits & ({ readonly delayMs: number } | { readonly deliverAt: Date })): Promise<boolean> {
+  async reschedule(job: JobReference, options: CallLimits & ({ readonly delayMs: number } | { readonly deliverAt: Date })): Promise<boolean> {
     checkNames("reschedule", options, [...LIMIT_NAMES, "delayMs", "deliverAt"]);
     const time: SendJobOptions = options;
     if ((time.delayMs ?? time.deliverAt) === undefined) refuse("delayMs", "reschedule needs a time; set delayMs or deliverAt");
@@ -128,7 +176,7 @@ export class Queue {
   }
 
   /** Makes a delayed or retrying job due now, like `reschedule` without a delay. */
-  promote(job: JobName, limits: CallLimits = {}): Promise<boolean> {
+  promote(job: JobReference, limits: CallLimits = {}): Promise<boolean> {
     return this.reschedule(job, { ...limits, delayMs: 0 });
   }
 
@@ -199,13 +247,13 @@ const placeOf = (job: JobPlace): JobPlace => ({
   offset: checkNumber("offset", job?.offset, WHOLE),
 });
 
-/** A job id, or the result of `send`. */
-type JobName = string | (JobPlace & { readonly duplicateOf?: number });
-
-const whichJob = (job: JobName) =>
+const whichJob = (job: JobReference) =>
   typeof job === "string"
     ? ({ job: "jobId", jobId: job } as const)
     : ({ job: "place", place: placeOf({ partition: job?.partition, offset: job?.duplicateOf ?? job?.offset }) } as const);
+
+const referenceTo = (job: JobReference): JobReferenceMessage =>
+  typeof job === "string" ? referenceToId(job) : { jobId: "", place: placeOf({ partition: job?.partition, offset: job?.duplicateOf ?? job?.offset }) };
 
 /** Calls `remove`. If its first attempt may have succeeded, it is no error that the retry finds nothing. @internal */
 export async function deleteOnce(remove: (onOutcomeUnknown: () => void) => Promise<unknown>): Promise<void> {

@@ -17,6 +17,8 @@ export interface QueueOptions {
   /** With `order: "key"`, whether the later jobs of a key `pass` a dead letter (default), or are on `hold` until it is retried or discarded. */
   readonly afterDeadLetter?: "pass" | "hold";
   readonly retries?: QueueRetries;
+  /** Keeps finished jobs with what their handlers have returned, for `Queue.job` and `Queue.result`. Off by default. */
+  readonly keepFinished?: KeepFinished;
   /** The topic for dead letters, which is created when it is first needed. Default: `TOPIC.GROUP.dead`. */
   readonly deadLetterTopic?: string;
   /** What happens to a job that nobody has taken by its `expiresAt`. Default: `deadLetter`. */
@@ -40,6 +42,13 @@ export interface QueueOptions {
    * group. Elsewhere, another filter than that of the group fails with INCONSISTENT_GROUP.
    */
   readonly filter?: Filter | null;
+}
+
+export interface KeepFinished {
+  /** The time in milliseconds for which a finished job is kept, at most 366 days. 0, the default, keeps none. */
+  readonly ms?: number;
+  /** The maximum size in each partition, from 256 KiB to 32 MiB. The oldest jobs are dropped first. Default: 8 MiB. */
+  readonly bytes?: number;
 }
 
 export interface QueueRetries {
@@ -125,8 +134,10 @@ export const QUEUE_NAMES = [
   "strict",
   "abandonAfterMs",
   "filter",
+  "keepFinished",
 ];
 const WORK_NAMES = [...QUEUE_NAMES, ...Object.keys(NUMBERS), "from", "transactional", "clientId", "signal"];
+const KEEP_FINISHED = { ms: "keepFinishedMs", bytes: "keepFinishedBytes" } as const;
 const RETRIES = { attempts: "failuresMax", delayMsMin: "retryDelayMsMin", delayMsMax: "retryDelayMsMax", lostLeases: "lostLeasesMax" } as const;
 const LIMITS = { concurrency: "concurrencyMax", rate: "rateMax", ratePeriodMs: "ratePeriodMs" } as const;
 const TENANT_LIMITS = { concurrency: "tenantConcurrencyMax", rate: "tenantRateMax", ratePeriodMs: "tenantRatePeriodMs" } as const;
@@ -167,6 +178,7 @@ export function settingsOf({
   order,
   afterDeadLetter,
   retries = {},
+  keepFinished = {},
   deadLetterTopic,
   onExpiry,
   limits: given = {},
@@ -185,6 +197,7 @@ export function settingsOf({
     strict,
     abandonAfterMs: abandonAfterMs === undefined ? undefined : checkNumber("abandonAfterMs", abandonAfterMs, QUEUE_NUMBERS.abandonAfterMs),
     filter: filter === null ? {} : checkFilter(filter),
+    ...numbersOf("keepFinished", keepFinished, KEEP_FINISHED),
     ...numbersOf("retries", retries, RETRIES),
     ...numbersOf("limits", given, LIMITS),
     ...numbersOf("tenantLimits", tenantLimits, TENANT_LIMITS),

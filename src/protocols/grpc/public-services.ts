@@ -59,6 +59,7 @@ import { planMoves } from "./operations/plan-moves.js";
 import { ProduceStream } from "./produce-stream.js";
 import { getChildren, getFlow } from "./queues/flow-calls.js";
 import { cancelJob, listJobs, resolveDeadLetters } from "./queues/job-admin.js";
+import { awaitJobs, getJob } from "./queues/job-lookup.js";
 import { JobStream } from "./queues/job-stream.js";
 import * as queues from "./queues/queue-admin.js";
 import { rescheduleJob } from "./queues/reschedule-job.js";
@@ -176,6 +177,8 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     ListQueues: reads(LOOKUP_MS, queues.listQueues),
     DeleteQueue: writes(ADMIN_MS, queues.deleteQueue),
     DrainQueue: writes(ADMIN_MS, queues.drainQueue),
+    GetJob: reads(ADMIN_MS, getJob),
+    AwaitJobs: reads(TAKE_DEADLINE_MS, awaitJobs),
     ListJobs: reads(ADMIN_MS, listJobs),
     CancelJob: writes(APPEND_MS, cancelJob),
     RescheduleJob: writes(APPEND_MS, rescheduleJob),

@@ -10,6 +10,7 @@ import type { LocalQueue } from "../../broker/queues/local-queue.js";
 import { answerRequest } from "../../broker/queues/partition-requests.js";
 import { reportOf } from "../../broker/queues/queue-report.js";
 import type { Demand, LeaseDelivery, Loan, PartitionAnswer, PartitionRequest, PartitionRequests, QueueReport } from "../../broker/queues/queues-port.js";
+import { type JobsWait, untilEnded, type WaitEnd } from "../../broker/queues/results/until-ended.js";
 import { takeJobs } from "../../broker/queues/take-jobs.js";
 import type { TenantAnswer, TenantReport } from "../../broker/queues/tenants/permit-messages.js";
 import type { QueueChange, QueueCommand } from "../../cluster/queue-info.js";
@@ -32,6 +33,8 @@ interface PeerRequests {
   report(request: { readonly groups: readonly number[]; readonly versionMin?: number }): readonly QueueReport[];
   /** Returns the priorities of the available jobs, as soon as there are any or `waitMs` has passed. */
   peek(request: { readonly group: number; readonly waitMs: number }): PrioritySet;
+  /** From feature level 9 on. */
+  wait(request: JobsWait & { readonly group: number }): WaitEnd;
   /** `records` is in base64. */
   take(request: {
     readonly group: number;
@@ -43,6 +46,9 @@ interface PeerRequests {
 export type PeerKind = keyof PeerRequests;
 export type PeerRequest<Kind extends PeerKind = PeerKind> = { [Each in Kind]: Parameters<PeerRequests[Each]>[0] & { readonly kind: Each } }[Kind];
 export type PeerAnswer<Kind extends PeerKind> = ReturnType<PeerRequests[Kind]>;
+
+/** The requests that change nothing, and may therefore be repeated. */
+const READS: ReadonlySet<keyof PartitionRequests> = new Set(["list", "begin", "find", "inspect", "newest", "describe"]);
 
 /** Answers a request on this broker. */
 export async function answerPeer(routing: Routing, request: PeerRequest, context: CallContext): Promise<PeerAnswer<PeerKind>> {
@@ -67,6 +73,8 @@ export async function answerPeer(routing: Routing, request: PeerRequest, context
       return await queues.answerFlows(request.request);
     case "peek":
       return await peek(routing, queues.queue(request.group), request.waitMs, context.signal);
+    case "wait":
+      return await untilEnded(queues.queue(request.group), request, routing.clock, context.signal);
     case "take":
       return (await takeJobs(queues.queue(request.group), request, routing.random)).map((lease) => ({ ...lease, records: lease.records.toString("base64") }));
     default:
@@ -109,8 +117,8 @@ export function askPartitions<Kind extends keyof PartitionRequests>(
   const items = requests as readonly PartitionRequest[];
   return routing.forwarder.runEach<PartitionRequest, unknown>(context, {
     items,
-    writes: items.some(({ kind }) => kind !== "list" && kind !== "begin"),
-    itemsPerCall: items[0]?.kind === "list" ? 1 : items.some((item) => "results" in item) ? 40 : 100,
+    writes: items.some(({ kind }) => !READS.has(kind)),
+    itemsPerCall: items[0]?.kind === "list" ? 1 : items.some((item) => "results" in item || item.kind === "find" || item.kind === "inspect") ? 40 : 100,
     local: (request) => answerHere(routing, request),
     remote: async (broker, some) => {
       const outcomes = (await broker.askQueues({ kind: "partitions", requests: some })) as readonly Outcome[];

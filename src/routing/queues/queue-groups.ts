@@ -16,6 +16,7 @@ import { awaitView } from "../await-view.js";
 import type { Routing } from "../routing.js";
 import { checkReady } from "../topics.js";
 import { allAnswered, askBroker, askController, askPartitions } from "./peer-requests.js";
+import { withCheckedKeeping } from "./results/results-level.js";
 
 /** The maximum time that a request waits until this broker has applied a change. */
 const VISIBLE_MS_MAX = 2_000;
@@ -41,7 +42,7 @@ export async function changeQueues(routing: Routing, command: QueueCommand, cont
  */
 export async function configureQueue(routing: Routing, request: Omit<ConfigureQueue, "kind">, context: CallContext): Promise<QueueGroupInfo> {
   const before = routing.queues.view.groupsOf(request.topic).find(({ name }) => name === request.name);
-  const checked = withAbandonment(routing, withCheckedFilter(routing, withTenantLimits(routing, request)), context);
+  const checked = withAbandonment(routing, withCheckedFilter(routing, withTenantLimits(routing, withCheckedKeeping(routing, request))), context);
   const { id, version } = await changeQueues(routing, { kind: "configure-queue", ...checked }, context);
   const group = routing.queues.view.group(id);
   if (group === undefined)

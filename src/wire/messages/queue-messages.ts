@@ -28,6 +28,12 @@ export type DrainQueueRequest = GeneratedMessage<"DrainQueueRequest">;
 export type DrainQueueResponse = GeneratedMessage<"DrainQueueResponse">;
 export type ListJobsRequest = GeneratedMessage<"ListJobsRequest">;
 export type ListJobsResponse = GeneratedMessage<"ListJobsResponse">;
+export type GetJobRequest = GeneratedMessage<"GetJobRequest">;
+export type GetJobResponse = GeneratedMessage<"GetJobResponse">;
+export type AwaitJobsRequest = GeneratedMessage<"AwaitJobsRequest">;
+export type AwaitJobsResponse = GeneratedMessage<"AwaitJobsResponse">;
+export type AwaitedJobMessage = GeneratedMessage<"AwaitedJob">;
+export type JobReferenceMessage = GeneratedMessage<"JobReference">;
 export type CancelJobRequest = GeneratedMessage<"CancelJobRequest">;
 export type CancelJobResponse = GeneratedMessage<"CancelJobResponse">;
 export type RescheduleJobRequest = GeneratedMessage<"RescheduleJobRequest">;
@@ -56,5 +62,5 @@ export type ScheduleMessage = GeneratedMessage<"Schedule">;
 
 /** The position of each name is its number in the protocol. */
 export const OUTCOMES = ["done", "fail", "retry", "deadLetter", "release", "progress"] as const;
-export const JOB_STATE_NAMES = ["waiting", "delayed", "running", "retrying", "dead", "blocked"] as const;
+export const JOB_STATE_NAMES = ["waiting", "delayed", "running", "retrying", "dead", "blocked", "finished"] as const;
 export const JOB_EVENT_KINDS = [undefined, "waiting", "started", "progress", "done", "failed", "lost", "dead", "expired", "cancelled", "duplicate"] as const;

@@ -6,6 +6,7 @@ import type { FlowState } from "../flows/flow-state.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import { MessageLimits } from "../message-limits/message-limits.js";
 import type { Taker } from "../queues-port.js";
+import { ResultKeeper } from "../results/result-keeper.js";
 import type { Finish, GroupState } from "../state/group-state.js";
 import type { GroupObserver } from "../state/group-steps.js";
 import type { Lease } from "../state/lease.js";
@@ -54,6 +55,7 @@ export class Dispatcher implements GroupObserver {
   readonly group: DispatcherOwner;
   readonly state: GroupState;
   readonly totalsAtStart: GroupState["totals"];
+  readonly results: ResultKeeper;
   readonly leases: GroupLeases;
   readonly counter: JobCounter;
   readonly filter: JobFilter;
@@ -85,12 +87,21 @@ export class Dispatcher implements GroupObserver {
     this.state = state;
     this.totalsAtStart = { ...state.totals };
     this.#timer = new DueTimer(partition.services.clock, this.#wakeWhenDue);
+    this.results = new ResultKeeper(partition, group, state);
     this.#loader = new JobLoader(partition, state, () => this.wake());
     this.filter = new JobFilter({ partition, group, state, loader: this.#loader, wake: () => this.wake() });
     this.#events = new JobEvents(partition, this.#loader.excerpts, group.watchers, this.filter);
     this.#unfit = new UnfitJobs(partition, group, state, () => this.wake());
     this.#keyReader = new KeyReader({ partition, state, loader: this.#loader, unfit: this.#unfit, wake: () => this.wake() });
-    this.leases = new GroupLeases({ partition, group, state, events: this.#events, granted: (refused) => this.#granted(refused), wake: () => this.wake() });
+    this.leases = new GroupLeases({
+      partition,
+      group,
+      state,
+      events: this.#events,
+      results: this.results,
+      granted: (refused) => this.#granted(refused),
+      wake: () => this.wake(),
+    });
     this.counter = new JobCounter(partition, state, this.filter);
     this.consumers = state.amqp && new Consumers(this, state.amqp);
     this.limits = group.info.amqp && new MessageLimits(this, this.#loader, group.info.amqp);
@@ -165,6 +176,7 @@ export class Dispatcher implements GroupObserver {
     if (this.#isClosed) return;
     this.#hasFoundAll = false;
     this.#flows = this.partition.state.flows;
+    this.results.update();
     this.consumers?.advanced();
     if (this.filter.update()) this.#queue = undefined;
     if (this.limits?.update() === true) this.#queue = undefined;
@@ -237,6 +249,7 @@ export class Dispatcher implements GroupObserver {
     // The horizon is withdrawn when the last consumer leaves, so only consumers get jobs early.
     if (this.consumers?.has(taker.workerId) === true) this.consumers.horizon.adjust();
     else if (this.consumers !== undefined) draft.mustWait = true;
+    draft.wantsResults ||= this.results.isKeeping;
     this.leases.grant(draft, taker, this.tenants.gate?.granting(draft.tenants));
     this.partition.granted();
     this.#loader.granted();
@@ -253,6 +266,7 @@ export class Dispatcher implements GroupObserver {
     this.#keyReader.tick();
     this.filter.tick();
     this.tenants.tick();
+    this.results.tick(nowMs);
     this.#loader.tick(this.group.info.settings.paused ? undefined : this.#queue?.lanes, nowMs);
     if (this.limits !== undefined) this.limits.tick();
     else if (expiresByItself(this.partition.replica, this.group.info.settings)) this.#expire(nowMs);
@@ -269,6 +283,7 @@ export class Dispatcher implements GroupObserver {
     this.partition.services.clock.calendar?.wakeAt(Number.POSITIVE_INFINITY, this.#wakeWhenDue);
     this.filter.close();
     this.tenants.gate?.close();
+    this.results.close();
     this.#loader.close();
     this.leases.close();
     this.consumers?.close();
@@ -284,6 +299,7 @@ export class Dispatcher implements GroupObserver {
   }
 
   finished(offset: number, how: Finish, job: TriedJob | undefined): void {
+    this.results.finished(offset);
     if (this.leases.progress.size > 0) this.leases.progress.delete(offset);
     this.limits?.finished(offset);
     this.tenants.gate?.left(offset);
@@ -334,6 +350,7 @@ export class Dispatcher implements GroupObserver {
   }
 
   cleared(): void {
+    this.results.cleared();
     this.limits?.cleared();
     this.#queue = undefined;
     this.wake();

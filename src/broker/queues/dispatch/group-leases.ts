@@ -28,6 +28,7 @@ export interface GroupLeasesParts {
   readonly group: DispatcherGroup;
   readonly state: GroupState;
   readonly events: JobEvents;
+  readonly results: { readonly isAwaited: boolean };
   /** Called when a lease is applied, with its jobs that were finished before. A key is 0 unless the job had taken it. */
   readonly granted: (refused: readonly { readonly key: number; readonly offset: number }[]) => void;
   readonly wake: () => void;
@@ -177,7 +178,7 @@ export class GroupLeases {
       const fate = fateOf(settlement, state.tried.get(part[0] ?? 0) ?? UNTRIED, own ?? rules);
       const step = { kind: "settle", group: id, lease, ...fate, ...reported, offsets: part, ...(mayBeUncommitted && { mayBeUncommitted }) } as const;
       if (isLate) this.#lateResults += 1;
-      this.#write(step, isUrgent || isLate || outcome !== "done" || isStrict(settings), (result) => {
+      this.#write(step, isUrgent || isLate || outcome !== "done" || isStrict(settings) || this.#parts.results.isAwaited, (result) => {
         if (isLate && --this.#lateResults === 0) this.#parts.wake();
         if (left === 0) return;
         left = result instanceof Error ? 0 : left - 1;

@@ -26,6 +26,15 @@ export class DeadLetters {
     return this.#holdingBytes;
   }
 
+  /** The offsets of the dead letters whose reason, error and time are kept. */
+  get described(): number[] {
+    return [...this.#holding.keys(), ...this.#described.keys()];
+  }
+
+  isDescribed(offset: number): boolean {
+    return this.#described.has(offset) || this.#holding.has(offset);
+  }
+
   get(offset: number): DeadLetter | undefined {
     const known = this.#holding.get(offset) ?? this.#described.get(offset);
     if (known !== undefined) return known;

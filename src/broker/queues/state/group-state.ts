@@ -2,11 +2,13 @@ import { amqpLimits } from "../../../base/amqp/amqp-limits.js";
 import { queueLimits } from "../../../base/limits.js";
 import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import { OffsetSet } from "../../formats/offset-set.js";
+import type { FinishedStore } from "../results/finished-store.js";
+import { JobStacks, type SavedStacks } from "../results/job-stacks.js";
 import { TenantState } from "../tenants/tenant-state.js";
 import { AmqpGroupState, type SavedAmqpGroup } from "./amqp-group-state.js";
 import { DeadLetters, JOB_BYTES } from "./dead-letters.js";
 import { Lease, type SavedLease } from "./lease.js";
-import { TriedJobs } from "./tried-jobs.js";
+import { type TriedJob, TriedJobs } from "./tried-jobs.js";
 
 /** The ways in which a job is finished. */
 export type Finish = "done" | "deadLettered" | "expired" | "cancelled" | "duplicate" | "discarded" | "skipped";
@@ -33,6 +35,7 @@ interface SavedGroup {
   readonly next: number;
   readonly totals: Totals;
   readonly leases: readonly SavedLease[];
+  readonly stacks?: SavedStacks;
   readonly unusedSinceMs?: number;
   readonly unusedUntilMs?: number;
   readonly lastStartMs?: number;
@@ -60,6 +63,9 @@ export class GroupState {
   readonly tried = new TriedJobs();
   readonly dead = new DeadLetters();
   readonly totals = noTotals();
+  /** Present once the group has had the setting `keepFinished`. `FinishedStores` writes it into snapshots. */
+  finished: FinishedStore | undefined;
+  stacks: JobStacks | undefined;
   /** The time since which jobs wait while no worker asks for any. 0 otherwise, and in a group without `abandonAfterMs`. */
   unusedSinceMs = 0;
   /** The last time at which a leader has noted that this is still so, or 0. */
@@ -146,9 +152,12 @@ export class GroupState {
     return undefined;
   }
 
-  /** Finishes the unfinished records of a range. The caller removes their leases and histories. */
-  finish(from: number, to: number, how: Finish): void {
+  /** Finishes the unfinished records of a range. The caller removes their leases and histories. `job` is the history of a single one. */
+  finish(from: number, to: number, how: Finish, job?: TriedJob): void {
     this.onFinish?.(from, to, how);
+    this.stacks?.finish(from, to, this.dead.offsets);
+    // Successes come with their `settle` step, and dead letters have a list of their own.
+    if (how !== "done" && how !== "deadLettered" && how !== "skipped") this.finished?.addRange(this, { from, to }, how, job);
     this.totals[how] += this.omit(from, to);
   }
 
@@ -172,6 +181,7 @@ export class GroupState {
     // The fields of feature level 9 are left out until they are used, so that snapshots stay the same below it.
     const totals = { ...this.totals, skipped: this.totals.skipped || undefined };
     const newer = {
+      stacks: this.stacks?.save(),
       unusedSinceMs: this.unusedSinceMs || undefined,
       unusedUntilMs: this.unusedUntilMs || undefined,
       lastStartMs: this.lastStartMs || undefined,
@@ -188,6 +198,7 @@ export class GroupState {
   static read(reader: ByteReader): GroupState {
     const { isOrdered, next, totals, leases, ...newer } = JSON.parse(reader.text()) as SavedGroup;
     const group = new GroupState(isOrdered, next);
+    group.stacks = newer.stacks && new JobStacks(newer.stacks);
     group.unusedSinceMs = newer.unusedSinceMs ?? 0;
     group.unusedUntilMs = newer.unusedUntilMs ?? 0;
     group.lastStartMs = newer.lastStartMs ?? 0;

@@ -3,6 +3,7 @@
 import { unreachable } from "../../../base/assert.js";
 import { backupLimits } from "../../../base/limits.js";
 import type { OffsetSet } from "../../formats/offset-set.js";
+import { noteForgotten, noteSettlement } from "../results/note-results.js";
 import { followDead } from "./follow-dead.js";
 import { forEachRun } from "./for-each-run.js";
 import type { Finish, GroupState } from "./group-state.js";
@@ -69,7 +70,7 @@ export class GroupSteps {
         this.#grant(step);
         break;
       case "settle":
-        this.#settle(step);
+        noteSettlement(this.#group, step, () => this.#settle(step));
         break;
       case "skip":
         this.#each(step.offsets, (offset) => this.#isWaiting(offset) && this.#finish(offset, step.why));
@@ -307,6 +308,7 @@ export class GroupSteps {
   #forget(offset: number): boolean {
     const letter = this.#group.dead.remove(offset);
     if (letter !== undefined && letter.heldKey !== 0) this.#context.observer?.keyFreed(letter.heldKey, offset);
+    if (letter !== undefined) noteForgotten(this.#group, offset, letter);
     return letter !== undefined;
   }
 
@@ -367,7 +369,7 @@ export class GroupSteps {
     const { observer } = this.#context;
     const job = this.#group.tried.get(offset);
     if (job !== undefined) this.#group.tried.delete(offset);
-    this.#group.finish(offset, offset + 1, how);
+    this.#group.finish(offset, offset + 1, how, job);
     observer?.finished(offset, how, job);
     const key = job?.holdsKey === true ? job.key : leasedKey;
     if (key !== 0) observer?.keyFreed(key, offset);

@@ -87,6 +87,13 @@ export class JobIds {
     return row < this.#size && this.#offset(row) === offset;
   }
 
+  /** Returns `hashesOf` the id of a record. */
+  hashesAt(offset: number): [low: number, high: number] | undefined {
+    const row = firstPosition(this.#size, (at) => this.#offset(at) >= offset);
+    if (row === this.#size || this.#offset(row) !== offset) return undefined;
+    return [this.#rows.readInt32LE(row * ROW_BYTES), this.#rows.readInt32LE(row * ROW_BYTES + 4)];
+  }
+
   /** Estimates from a sample which part of the ids `sweep` would remove. */
   removablePart(isKept: IsKept): number {
     const stride = Math.ceil(this.#size / 64);
@@ -161,7 +168,7 @@ export class JobIds {
 }
 
 /** Returns the first 64 bits of the SHA-256 of an id. Ids often come from outside, so it must be hard to make up one that collides with another. */
-function hashesOf(jobId: string): [low: number, high: number] {
+export function hashesOf(jobId: string): [low: number, high: number] {
   const digest = hash("sha256", jobId, "hex");
   return [Number.parseInt(digest.slice(0, 8), 16) | 0, Number.parseInt(digest.slice(8, 16), 16) | 0];
 }

@@ -9,6 +9,7 @@ import type { ModuleState, ModuleStates } from "../../partition/partition-module
 import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
 import type { JobsProgress } from "../../transactions/transactions-port.js";
 import { FlowState, firstDueMs } from "../flows/flow-state.js";
+import { FinishedStores } from "../results/finished-stores.js";
 import { discardAbandoned } from "./abandoned-jobs.js";
 import { AmqpGroupState, type AmqpStep } from "./amqp-group-state.js";
 import { decodeCarriedRange } from "./carried-entry.js";
@@ -37,6 +38,7 @@ export const UNDELAYED_MARKS_MAX = queueLimits.marksPerPartition / 4;
 
 interface SavedState {
   readonly newestGroup: number;
+  readonly finished?: number[] | undefined;
   readonly schedulesVersion: number;
   readonly carriedTo: number;
   readonly pieces: CarriedPiece[];
@@ -51,6 +53,7 @@ export class QueueState implements ModuleState {
   readonly groups = new Map<number, GroupState>();
   /** The time through which the occurrences of each schedule are appended or skipped, by its id. */
   readonly occurrences = new Map<number, number>();
+  readonly finished: FinishedStores = new FinishedStores(this);
   marks = new Marks();
   jobIds = new JobIds();
   idEffects = new IdEffects();
@@ -136,6 +139,7 @@ export class QueueState implements ModuleState {
   }
 
   apply(entry: Frame, logStartOffset: number): void {
+    this.finished.beginEntry(entry.acceptedTimeMs);
     if (entry.kind === EntryKind.queueSteps) this.results = decodeSteps(entry.body).map((step) => this.#applyStep(step, entry, logStartOffset) ?? noResult());
     else if (entry.kind === EntryKind.carriedRecords) this.#applyCarried(entry, logStartOffset);
     else if (entry.recordIndex !== undefined) this.#applyIndex(entry, entry.recordIndex.bytes);
@@ -181,6 +185,7 @@ export class QueueState implements ModuleState {
     const writer = new ByteWriter();
     const saved: SavedState = {
       newestGroup: this.#newestGroup,
+      finished: this.finished.groups,
       schedulesVersion: this.#schedulesVersion,
       carriedTo: this.#carriedTo,
       pieces: this.#pieces,
@@ -189,7 +194,7 @@ export class QueueState implements ModuleState {
       idEffects: this.idEffects.save(),
     };
     writer.text(JSON.stringify(saved));
-    for (const part of [this.marks, this.jobIds, ...this.groups.values()]) part.write(writer);
+    for (const part of [this.marks, this.jobIds, ...this.groups.values(), this.finished]) part.write(writer);
     return writer.written;
   }
 
@@ -206,6 +211,7 @@ export class QueueState implements ModuleState {
     this.jobIds.read(reader);
     this.idEffects = new IdEffects(saved.idEffects);
     for (const id of saved.groups) this.#addGroup(id, GroupState.read(reader));
+    this.finished.read(reader, saved.finished);
   }
 
   clear(): void {
@@ -291,6 +297,10 @@ export class QueueState implements ModuleState {
         this.marks.sweep(0, step.before, () => false);
         this.#dropUnneededPieces();
         return undefined;
+      case "keep-finished":
+      case "sweep-finished":
+      case "import-finished":
+        return { ...noResult(), count: this.finished.apply(step) };
       case "unused": {
         const group = this.groups.get(step.group);
         if (group === undefined) return undefined;

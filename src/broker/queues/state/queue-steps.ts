@@ -8,6 +8,7 @@ import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
 import { checkVersion } from "../../formats/job-index.js";
 import type { FlowStep } from "../flows/flow-steps.js";
+import type { FinishedStep } from "../results/finished-steps.js";
 import type { TenantStep } from "../tenants/tenant-state.js";
 import type { AmqpStep } from "./amqp-group-state.js";
 import type { OwnRetries } from "./own-retries.js";
@@ -154,6 +155,7 @@ export interface AbandonStep {
 export type QueueStep =
   | GroupStep
   | FlowStep
+  | FinishedStep
   | AbandonStep
   | AmqpStep
   /** Sets `GroupState.unusedSinceMs` and `unusedUntilMs`. From feature level 9 on. */

@@ -204,6 +204,7 @@ export class OpenTransactions implements ModuleState {
   }
 
   #end(transaction: OpenTransaction, isCommitted: boolean, entry: Frame, logStartOffset: number): void {
+    this.#states.find(QueueState)?.finished.beginEntry(entry.acceptedTimeMs);
     this.all.delete(transactionName(transaction));
     this.#withRecords.delete(transaction);
     this.#unreadable.delete(transaction);

@@ -12,6 +12,7 @@ import { JOB_STATE_NAMES } from "../../../wire/messages/queue-messages.js";
 import type { Edge } from "../edge.js";
 import { decodePageToken, encodePageToken } from "../page-token.js";
 import { count, integerOr, offsetField, partitionNumber, refuseField } from "../validate.js";
+import { jobSearch, listedJobMessage, newestPage } from "./job-lists.js";
 import { newestQueueNamed } from "./queue-fields.js";
 
 const PAGE_SIZE = 100;
@@ -55,18 +56,22 @@ class PlaceCursor {
 export async function listJobs(edge: Edge, request: messages.ListJobsRequest, context: CallContext): Promise<Init<messages.ListJobsResponse>> {
   const state = JOB_STATE_NAMES[request.state] ?? refuseField("state", `is ${request.state}`, `use a value from 0 to ${JOB_STATE_NAMES.length - 1}`);
   const size = integerOr(request.pageSize, "page_size", 1, queueLimits.jobsAtOnce, PAGE_SIZE);
+  const search = jobSearch(request.search, size);
   const group = await newestQueueNamed(edge, request, context);
+  if (state === "finished" || (state === "dead" && request.newestFirst)) return await newestPage(edge, group, { ...request, state, search }, context);
+  if (request.newestFirst) refuseField("newest_first", `is set for ${state} jobs`, "only finished jobs and dead letters have this order");
   const cursor = new PlaceCursor(edge, group, state, request.pageToken);
   const jobs: ListedJob[] = [];
-  while (cursor.hasMore && jobs.length < size) {
+  for (let left = search.examined; cursor.hasMore && jobs.length < size && left > 0; ) {
     const { partition, offset: from } = cursor;
-    const asked = { kind: "list", topic: group.topic, group: group.id, partition, state, from, countMax: size - jobs.length } as const;
+    const asked = { kind: "list", topic: group.topic, group: group.id, partition, state, from, countMax: left } as const;
     const listed = allAnswered(await askPartitions(edge, [asked], context)).flat();
-    jobs.push(...listed);
-    cursor.moveTo(jobs.length < size ? undefined : (listed.at(-1)?.offset ?? from) + 1);
+    left -= listed.length;
+    jobs.push(...listed.filter(search.matches).slice(0, size - jobs.length));
+    const last = jobs.length === size ? jobs.at(-1) : left === 0 ? listed.at(-1) : undefined;
+    cursor.moveTo(last && last.offset + 1);
   }
-  const bytesOf = (base64: string | undefined): Buffer | undefined => (base64 === undefined ? undefined : Buffer.from(base64, "base64"));
-  return { jobs: jobs.map((job) => ({ ...job, key: bytesOf(job.key), value: bytesOf(job.value) })), nextPageToken: cursor.token };
+  return { jobs: jobs.map(listedJobMessage), nextPageToken: cursor.token };
 }
 
 export async function cancelJob(edge: Edge, request: messages.CancelJobRequest, context: CallContext): Promise<Init<messages.CancelJobResponse>> {

@@ -135,6 +135,8 @@ const QueueService = {
   ListQueues: filtered,
   DeleteQueue: { needs: (queue) => onQueue("delete", queue), change: whole },
   DrainQueue: { needs: (queue) => onQueue("delete", queue), change: whole },
+  GetJob: { needs: toListJobs },
+  AwaitJobs: { needs: toListJobs },
   ListJobs: { needs: toListJobs },
   CancelJob: { needs: (queue) => onQueue("alter", queue), change: whole },
   RescheduleJob: { needs: (queue) => onQueue("alter", queue), change: whole },

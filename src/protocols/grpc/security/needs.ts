@@ -4,7 +4,7 @@ import type { Operation, Permission } from "../../../base/access/access.js";
 import type { Caller } from "../../../base/call-context.js";
 import { isSameFilter, normalFilter } from "../../../base/filters/filter.js";
 import { queueLimits } from "../../../base/limits.js";
-import { defaultQueueSettings, type QueueSettings } from "../../../base/queues/queue-settings.js";
+import { defaultQueueSettings, keepingOf, type QueueSettings } from "../../../base/queues/queue-settings.js";
 import { TENANT_DEFAULTS } from "../../../base/queues/tenant-limits.js";
 import type { ConfigureQueue } from "../../../cluster/queue-info.js";
 import type { Routing } from "../../../routing/routing.js";
@@ -67,7 +67,7 @@ export function toProgress(progress: ProgressMessage | null, lookup: Lookup): Pe
  */
 export function toConfigureQueue({ topic, name, create, settings }: Omit<ConfigureQueue, "kind">, { view, queues }: Lookup): Permission[] {
   const known = queues.view.groupsOf(topic).find((group) => group.name === name);
-  const before = { abandonAfterMs: 0, ...TENANT_DEFAULTS, ...(known?.settings ?? defaultQueueSettings(topic, name)) };
+  const before = { abandonAfterMs: 0, ...TENANT_DEFAULTS, ...keepingOf({}), ...(known?.settings ?? defaultQueueSettings(topic, name)) };
   const given = Object.keys(before).filter((key) => settings[key as keyof QueueSettings] !== undefined) as (keyof QueueSettings)[];
   const changes = given.filter((key) => key !== "filter" && (known === undefined || settings[key] !== before[key]));
   if (settings.filter !== undefined && !isSameFilter(normalFilter(settings.filter), before.filter)) changes.push("filter");
