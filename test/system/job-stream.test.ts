@@ -101,3 +101,24 @@ test("a client whose machine vanishes loses its job, although its connection nev
 
   assert.ok((await collect(silent, "jobs", 1))[0].attempt >= 2);
 });
+
+test("results arrive through Settle, Transact and a stream, and any broker awaits them", async () => {
+  const { topic, queue, elsewhere } = await create("results");
+  await queue.create({ keepFinished: { ms: 3_600_000 }, retries: { attempts: 1 } });
+  await Promise.all(numbers(6).map((value) => topic.send(value, { jobId: `j${value}` })));
+  const awaited = elsewhere.ask("QueueService.AwaitJobs", { topic: "results", group: GROUP, jobs: [{ jobId: "j0" }], maxWaitMs: 60_000 });
+  const stream = open(elsewhere, "results", { maxJobs: 6 });
+  const jobs = await collect(stream, "jobs", 6);
+  const [first, second, third, fourth, large, failed] = jobs.map(({ token, value }) => ({ token, result: value }));
+  assert.ok(jobs.every(({ wantsResult }) => wantsResult));
+  await elsewhere.ask("QueueService.Settle", { results: [first] });
+  await elsewhere.ask("TransactionService.Transact", { progress: { jobTokens: [second?.token], jobResults: [second?.result] } });
+  stream.send({
+    results: [third, fourth, { ...large, result: Buffer.alloc(70_000) }, { ...failed, outcome: 1, error: "no", stack: "Traceback" }],
+    leave: true,
+  });
+
+  const results = await Promise.all(numbers(6).map((value) => queue.result(`j${value}`).catch(({ reason }) => reason)));
+  assert.deepEqual(results, [0, 1, 2, 3, "RESULT_NOT_KEPT", "JOB_FAILED"]);
+  assert.deepEqual([String((await awaited).jobs[0].result), (await queue.job("j5"))?.stack], ["0", "Traceback"]);
+});

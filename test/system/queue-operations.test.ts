@@ -219,3 +219,18 @@ test("the metrics count each job once, although its partition moves to another l
   await until("only the leader reports the running job", async () => (await scrape("jobs", 'state="running"')).join() === "1");
   last.open();
 });
+
+test("a job is awaited, and shown with its result or its stack trace", async () => {
+  await createQueue("sums", "adder");
+  assert.match(await quire("queue update adder --keep-finished 1h --keep-finished-size 1MiB --attempts 1"), /1 h.*1 MiB/);
+  const topic = client.topic<number>("sums");
+  await Promise.all([topic.send(1, { jobId: "good" }), topic.send(0, { jobId: "bad" })]);
+  await using _worker = await topic.work("adder", (value) => ({ sum: value || assert.fail("no \u001b[2Jnumber") }));
+
+  assert.deepEqual(JSON.parse(await quire("queue job adder --id good --wait --json")).result, { sum: 1 });
+  const failed = await run("queue job adder --id bad --wait 5min");
+  const shown = await quire("queue job adder --job 0:1");
+  assert.deepEqual([failed.code, (failed.stderr + shown).includes("\u001b"), (await run("queue job adder --id other")).code], [1, false, 4]);
+  assert.match(shown, /state +dead \(failed\).*\n +at /s);
+  assert.match(await quire("queue jobs adder --state finished --search good"), /\n0:0 +good +done +1 .*\{"sum":1\}/);
+});

@@ -40,6 +40,7 @@ const queueCommands: Commands = {
   list: async () => (await import("../commands/queue-list.js")).queueListCommand,
   describe: async () => (await import("../commands/queue-describe.js")).queueDescribeCommand,
   jobs: async () => (await import("../commands/queue-jobs.js")).queueJobsCommand,
+  job: async () => (await import("../commands/queue-job.js")).queueJobCommand,
   events: async () => (await import("../commands/queue-events.js")).queueEventsCommand,
   pause: async () => (await import("../commands/queue-pause.js")).queuePauseCommand,
   resume: async () => (await import("../commands/queue-resume.js")).queueResumeCommand,

@@ -7,10 +7,11 @@ export const queueJobsCommand = command({
   usage: "queue jobs <group>",
   summary: "List the jobs of a queue group that are in one state",
   positionals: queueArgument,
-  options: { state: { choices: JOB_STATES, default: JOB_STATES[0], describe: "State of the jobs" }, ...jobListOptions },
+  options: { state: { choices: [...JOB_STATES, "blocked", "finished"] as const, default: JOB_STATES[0], describe: "State of the jobs" }, ...jobListOptions },
   examples: [
     ["$0 queue jobs mailer --state retrying", "jobs that have failed, with their errors and next attempts"],
     ["$0 queue jobs mailer --state running --watch", "workers and progress"],
+    ["$0 queue jobs mailer --state finished --search ada", "results, in a group with --keep-finished"],
     ["$0 consume emails --partition 3 --from 1200 --count 1", "the whole record of job 3:1200"],
   ],
   run: (args) => showJobs(args, args.state),

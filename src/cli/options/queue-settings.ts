@@ -4,10 +4,11 @@ import type { InferredOptionTypes } from "yargs";
 import { QuireError } from "../../base/errors.js";
 import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
 import type { QueueOptions, QueueSummary } from "../../client/index.js";
-import { formatDuration } from "../../config/units.js";
+import { formatBytes, formatDuration } from "../../config/units.js";
 import { filterOf, filterOptions } from "./filter-options.js";
 import { durationWithin, numberWithin } from "./job-options.js";
 import { ifGiven } from "./topic-settings.js";
+import { sizeOf } from "./unit-options.js";
 
 const text = (describe: string) => ({ type: "string", requiresArg: true, describe }) as const;
 const number = (describe: string) => ({ type: "number", requiresArg: true, describe }) as const;
@@ -32,6 +33,8 @@ export const queueSettingOptions = {
   "on-expiry": { choices: ["dead-letter", "discard"], requiresArg: true, describe: "What happens to a job that expires" },
   strict: { choices: ["yes", "no"], requiresArg: true, describe: "Whether a job is sent only after its lease is committed" },
   "abandon-after": text("Time for which jobs may wait without a worker before retention discards them, such as 35d. 0: never"),
+  "keep-finished": text("Time for which finished jobs and their results are kept, such as 1h. 0: none are kept"),
+  "keep-finished-size": text("Maximum size of these jobs in each partition, such as 16MiB"),
   ...filterOptions,
   "remove-filter": { type: "boolean", describe: "Make every record a job again" },
 } as const;
@@ -42,6 +45,17 @@ function filterChange(args: InferredOptionTypes<typeof queueSettingOptions>): Pi
   if (args["remove-filter"] !== true) return named;
   if (named.filter !== undefined) throw new QuireError("INVALID_FIELD", "--remove-filter excludes --key and --where; a new filter replaces the old one");
   return { filter: null };
+}
+
+/** @throws QuireError INVALID_FIELD */
+function keepingChange({ "keep-finished": time, "keep-finished-size": size }: InferredOptionTypes<typeof queueSettingOptions>): QueueOptions {
+  if (time === undefined && size === undefined) return {};
+  const { min, max } = QUEUE_NUMBERS.keepFinishedBytes;
+  const bytes = size === undefined ? undefined : (sizeOf("keep-finished-size", size) ?? 0);
+  if (bytes !== undefined && (bytes < min || bytes > max)) {
+    throw new QuireError("INVALID_FIELD", `--keep-finished-size ${size} is not a size from ${formatBytes(min)} to ${formatBytes(max)}`);
+  }
+  return { keepFinished: { ...ifGiven("ms", durationWithin("keep-finished", time, QUEUE_NUMBERS.keepFinishedMs)), ...ifGiven("bytes", bytes) } };
 }
 
 /** Returns the settings that the options name. @throws QuireError INVALID_FIELD */
@@ -71,6 +85,7 @@ export function queueSettingsFrom(args: InferredOptionTypes<typeof queueSettingO
     ...ifGiven("onExpiry", args["on-expiry"] === "dead-letter" ? ("deadLetter" as const) : args["on-expiry"]),
     ...ifGiven("strict", args.strict && args.strict === "yes"),
     ...ifGiven("abandonAfterMs", durationWithin("abandon-after", args["abandon-after"], QUEUE_NUMBERS.abandonAfterMs)),
+    ...keepingChange(args),
     ...filterChange(args),
   };
 }

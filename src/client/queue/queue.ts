@@ -191,8 +191,10 @@ export class Queue {
   }
 
   /** Returns the whole flow that a job belongs to, from its root. Undefined if the job is in no flow, or is finished and no longer kept. */
-  async flow(job: JobPlace, limits: CallLimits = {}): Promise<FlowDescription | undefined> {
-    return flowDescription((await this.#calls.callUpgraded(queueService.GetFlow, { topic: this.topic, ...placeOf(job) }, limits)).jobs);
+  async flow(which: string | JobPlace, limits: CallLimits = {}): Promise<FlowDescription | undefined> {
+    const job = typeof which === "string" ? await this.job(which, limits) : which;
+    if (typeof which === "string" && job === undefined) return undefined;
+    return flowDescription((await this.#calls.callUpgraded(queueService.GetFlow, { topic: this.topic, ...placeOf(job as JobPlace) }, limits)).jobs);
   }
 
   /** Resolves when the brokers report what happens to the jobs. Close the result, or leave its loop, when it is no longer needed. */

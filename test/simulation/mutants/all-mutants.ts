@@ -11,6 +11,7 @@ import type { Mutant } from "./mutant.js";
 import { operationMutants } from "./operation-mutants.js";
 import { queueMutants } from "./queue-mutants.js";
 import { replicaMutants } from "./replica-mutants.js";
+import { resultMutants } from "./result-mutants.js";
 import { storageMutants } from "./storage-mutants.js";
 import { transactionMutants } from "./transaction-mutants.js";
 import { workMutants } from "./work-mutants.js";
@@ -30,6 +31,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...groupMutants,
   ...queueMutants,
   ...workMutants,
+  ...resultMutants,
   ...transactionMutants,
   ...operationMutants,
   ...compactionMutants,

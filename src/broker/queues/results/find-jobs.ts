@@ -1,6 +1,7 @@
 /** Finds out what has become of jobs, without reading their records. */
 import { QuireError } from "../../../base/errors.js";
 import type { Dispatcher } from "../dispatch/dispatcher.js";
+import { namesakesOf } from "../ids/current-job.js";
 import type { FoundJob, JobName, PartitionRequest } from "../queues-port.js";
 import { hashesOf } from "../state/job-ids.js";
 import type { FinishedJob } from "./finished-page.js";
@@ -29,9 +30,9 @@ export function keptJob(dispatcher: Dispatcher, offset: number): FinishedJob | u
 }
 
 export async function findJobs(dispatcher: Dispatcher, { jobs, bytesMax }: PartitionRequest<"find">): Promise<(FoundJob | null)[]> {
-  const findAll = (): (FoundJob | null)[] => {
+  const findAll = (names: readonly JobName[]): (FoundJob | null)[] => {
     let bytes = 0;
-    return jobs.map((name) => {
+    return names.map((name) => {
       if (bytes > bytesMax && name.offset !== undefined) return { offset: name.offset };
       const job = findJob(dispatcher, name);
       if (job !== null && bytes > bytesMax) return { offset: job.offset };
@@ -40,24 +41,41 @@ export async function findJobs(dispatcher: Dispatcher, { jobs, bytesMax }: Parti
     });
   };
   // A success is final, and the caller asks again for an unfinished job. Every other answer may be outdated.
-  const first = jobs.every(({ offset }) => offset !== undefined) ? findAll() : undefined;
+  const first = jobs.every(({ offset }) => offset !== undefined) ? findAll(jobs) : undefined;
   if (first?.every((job) => job !== null && (job.outcome ?? "done") === "done") === true) return first;
+  const names: JobName[] = [];
+  for (const name of jobs) names.push(await withIdOfDuplicate(dispatcher, name));
   await confirmLeader(dispatcher);
-  return findAll();
+  return findAll(names);
 }
 
 export function findJob(dispatcher: Dispatcher, { offset, jobId }: JobName): FoundJob | null {
   const job = offset === undefined ? null : jobAt(dispatcher, offset);
+  if (job?.outcome === "duplicate" && jobId !== undefined) return jobAt(dispatcher, newestWith(dispatcher, jobId, job.offset) ?? job.offset);
   const mayBeReplaced = job === null || job.outcome === "cancelled" || job.outcome === "forgotten";
   const newest = mayBeReplaced && jobId !== undefined ? newestWith(dispatcher, jobId) : undefined;
   return newest !== undefined && newest > (job?.offset ?? -1) ? jobAt(dispatcher, newest) : job;
 }
 
-function newestWith({ state, partition }: Dispatcher, jobId: string): number | undefined {
-  const known = partition.state.jobIds.find(jobId)?.offset;
-  if (known !== undefined && state.isUnfinished(known)) return known;
-  const finished = state.finished?.offsetOf(hashesOf(jobId));
-  return known !== undefined && state.dead.offsets.has(known) ? Math.max(known, finished ?? 0) : (finished ?? known);
+/**
+ * Returns the job before `end` that an id stands for: the newest unfinished one, or else the newest that the group still has. Records of open transactions
+ * count, because their sender learns of the commit before this partition does.
+ */
+function newestWith({ state, partition }: Dispatcher, jobId: string, end = Number.POSITIVE_INFINITY): number | undefined {
+  const known = namesakesOf(partition, jobId).filter((offset) => offset < end);
+  const unfinished = known.find((offset) => state.isUnfinished(offset) && !partition.state.idEffects.replaced.has(offset));
+  if (unfinished !== undefined) return unfinished;
+  const open = known.find((offset) => state.isUnfinished(offset) || state.dead.offsets.has(offset));
+  const finished = state.finished?.offsetOf(hashesOf(jobId), end);
+  return open === undefined ? (finished ?? known[0]) : Math.max(open, finished ?? 0);
+}
+
+/** Adds the id to the name of a duplicate, which then leads to its original. The result of `send` names the original only if it is one for all groups. */
+async function withIdOfDuplicate({ state, partition }: Dispatcher, name: JobName): Promise<JobName> {
+  const { offset, jobId } = name;
+  if (offset === undefined || jobId !== undefined || state.finished?.get(offset)?.outcome !== "duplicate") return name;
+  const batch = await partition.batches.load(offset);
+  return { offset, jobId: batch?.job(batch.positionOf(offset))?.jobId };
 }
 
 function jobAt(dispatcher: Dispatcher, offset: number): FoundJob | null {

@@ -112,11 +112,12 @@ export class FinishedPage {
     return this.#rowsWith(At.offset, offset | 0, this.#byOffset).findLast((row) => this.offsetAt(row) === offset);
   }
 
-  /** Returns the highest offset with an id, or -1. */
-  offsetOf([low, high]: IdHashes): number {
+  /** Returns the highest offset before `end` of a job with an id that is no duplicate, or -1. */
+  offsetOf([low, high]: IdHashes, end: number): number {
     if (this.isFull) this.#byId ??= this.#sorted(At.idLow);
     const rows = this.#rowsWith(At.idLow, low, this.#byId).filter((row) => this.#buffer.readInt32LE(row + At.idHigh) === high);
-    return rows.reduce((highest, row) => Math.max(highest, this.offsetAt(row)), -1);
+    const counts = (row: number): boolean => this.offsetAt(row) < end && JOB_OUTCOMES[this.#buffer.readUInt8(row + At.outcome)] !== "duplicate";
+    return rows.filter(counts).reduce((highest, row) => Math.max(highest, this.offsetAt(row)), -1);
   }
 
   /** Sorts with the row in the low 16 bits of each number, because a sort with a comparator is much slower. */

@@ -79,9 +79,9 @@ export class FinishedStore {
     return undefined;
   }
 
-  /** Returns the highest offset with an id. */
-  offsetOf(id: IdHashes): number | undefined {
-    const offset = this.#pages.reduceRight((highest, page) => (page.offsetMax > highest ? Math.max(highest, page.offsetOf(id)) : highest), -1);
+  /** Returns the highest offset before `end` of a job with an id that is no duplicate. */
+  offsetOf(id: IdHashes, end = Number.POSITIVE_INFINITY): number | undefined {
+    const offset = this.#pages.reduceRight((highest, page) => (page.offsetMax > highest ? Math.max(highest, page.offsetOf(id, end)) : highest), -1);
     return offset < 0 ? undefined : offset;
   }
 

@@ -1,14 +1,19 @@
 /** Describes single jobs in any state. */
-import { readableOffset } from "../../readable-range.js";
+import { QuireError } from "../../../base/errors.js";
 import type { Dispatcher } from "../dispatch/dispatcher.js";
+import { uncommittedOwner } from "../ids/current-job.js";
 import { describeJob, PREVIEW_BYTES } from "../list-jobs.js";
 import type { JobDetails, JobName, JobState, ListedJob, PartitionRequest } from "../queues-port.js";
 import { isOnlyRescheduled } from "../state/tried-jobs.js";
 import { confirmLeader, findJob, keptJob } from "./find-jobs.js";
 
+/** @throws QuireError NOT_READY, also while it is unknown whether the transaction of the job commits */
 export async function inspectJob(dispatcher: Dispatcher, name: JobName): Promise<JobDetails | null> {
   await confirmLeader(dispatcher);
   const found = findJob(dispatcher, name);
+  if (found !== null && uncommittedOwner(dispatcher.partition, found.offset) !== undefined) {
+    throw new QuireError("NOT_READY", `the job at offset ${found.offset} is part of an open transaction; try again when that has ended`, { retryAfterMs: 20 });
+  }
   return found === null || found.outcome === "forgotten" ? null : await detailsOf(dispatcher, found.offset);
 }
 
@@ -24,7 +29,7 @@ export async function describeEnded(dispatcher: Dispatcher, { state, offsets }: 
 
 async function detailsOf(dispatcher: Dispatcher, offset: number): Promise<JobDetails | null> {
   const { state: group, partition } = dispatcher;
-  const batch = offset < readableOffset(partition.replica) ? await partition.batches.load(offset) : undefined;
+  const batch = offset < partition.replica.highWatermark ? await partition.batches.load(offset) : undefined;
   if (group.isUnfinished(offset) || group.dead.offsets.has(offset)) {
     const state = stateOf(dispatcher, offset, batch?.job(batch.positionOf(offset))?.dueMs ?? 0);
     return { job: describeJob(dispatcher, state, batch, offset), state, stack: group.stacks?.get(offset) ?? "", result: "" };

@@ -2,7 +2,7 @@
 
 import { describeFilter } from "../../../base/filters/filter.js";
 import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.js";
-import { formatDuration as formatExactly } from "../../../base/text/exact-units.js";
+import { formatBytes, formatDuration as formatExactly } from "../../../base/text/exact-units.js";
 import type { JobPlace, QueueSummary, QueueTotals, ScheduleDescription } from "../../../client/index.js";
 import type { ConditionText } from "./conditions.js";
 import { formatCount, formatDuration, type Maybe, plural, UNKNOWN } from "./format.js";
@@ -59,7 +59,7 @@ export function queueCondition(queue: QueueState): ConditionText | string {
 
 /** Returns the settings of a group as rows of a table. */
 export function queueSettingRows(queue: QueueSummary): (readonly [name: string, value: string])[] {
-  const { order, afterDeadLetter, retries, limits, deadLetterTopic, onExpiry, strict, abandonAfterMs, filter } = queue;
+  const { order, afterDeadLetter, retries, limits, deadLetterTopic, onExpiry, strict, abandonAfterMs, filter, keepFinished } = queue;
   const isAlwaysStrict = order === "key" || limits.concurrency > 0 || limits.rate > 0;
   return [
     ...(filter === undefined ? [] : [["filter", describeFilter(filter)] as const]),
@@ -71,6 +71,10 @@ export function queueSettingRows(queue: QueueSummary): (readonly [name: string, 
     ["concurrency", limits.concurrency === 0 ? "no limit" : `at most ${plural(limits.concurrency, "job")}`],
     ["rate", limits.rate === 0 ? "no limit" : `at most ${plural(limits.rate, "job")} in ${formatExactly(limits.ratePeriodMs)}`],
     ["expired jobs", onExpiry === "discard" ? "are discarded" : "become dead letters"],
+    [
+      "finished jobs",
+      keepFinished === undefined ? "are not kept" : `kept for ${formatExactly(keepFinished.ms)}, up to ${formatBytes(keepFinished.bytes)} per partition`,
+    ],
     ["dead-letter topic", deadLetterTopic],
     ["strict", strict ? "yes" : isAlwaysStrict ? "yes, because of the order or a limit" : "no"],
     ["abandoned", abandonAfterMs === undefined ? "never" : `after ${formatExactly(abandonAfterMs)} without a worker`],

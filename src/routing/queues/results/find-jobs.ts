@@ -47,6 +47,7 @@ export async function findJobs(routing: Routing, group: QueueGroupInfo, jobs: re
 export async function inspectJob(routing: Routing, group: QueueGroupInfo, job: JobReference, context: CallContext): Promise<JobDetails | null> {
   const [found] = allAnswered(await findJobs(routing, group, [job], context));
   if (found == null) return null;
-  const request = { kind: "inspect", topic: group.topic, group: group.id, partition: found.partition, offset: found.offset, jobId: job.jobId } as const;
+  const offset = job.offset === undefined ? undefined : found.offset;
+  const request = { kind: "inspect", topic: group.topic, group: group.id, partition: found.partition, offset, jobId: job.jobId } as const;
   return allAnswered(await askPartitions(routing, [request], context))[0] ?? null;
 }

@@ -1,14 +1,12 @@
 import { JOB_FEATURES_LEVEL } from "../../../base/feature-level.js";
 import { changesKeeping } from "../../../base/queues/queue-settings.js";
-import { jobFeaturesNotEnabled } from "../../../base/refusals.js";
+import { checkJobFeaturesEnabled } from "../../../base/refusals.js";
 import type { ConfigureQueue } from "../../../cluster/queue-info.js";
 import type { Routing } from "../../routing.js";
-import { checkReady } from "../../topics.js";
 
 /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
 export function checkResultsLevel({ view }: Routing): void {
-  checkReady(view);
-  if (view.featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(view.featureLevel, "results and lookups of jobs");
+  checkJobFeaturesEnabled(view, "results and lookups of jobs");
 }
 
 /** Below their feature level, removes the settings about finished jobs if they are the defaults. @throws QuireError as `checkResultsLevel` otherwise */

@@ -38,3 +38,38 @@ test("a wait ends when its job does, and not at the next poll", () =>
     await queue.drain();
     await Promise.all([timedOut, discarded]);
   }));
+
+test("a wait leaves a leader that is cut off from the other brokers", () =>
+  Scenario.run(async (scenario, { topic, queue }) => {
+    await topic.work(GROUP, (value) => value, { keepFinished });
+    const result = queue.result(await topic.send(1, { delayMs: 8 * SECOND_MS }), { timeoutMs: 30 * SECOND_MS });
+    await scenario.sleep(SECOND_MS);
+    const cut = scenario.leader?.machine.name ?? "";
+    for (const other of scenario.brokers.map(({ machine }) => machine.name).filter((name) => name !== cut)) {
+      scenario.network.link(cut, other).block("all");
+      scenario.network.link(other, cut).block("all");
+    }
+    assert.equal(await result, 1);
+  }));
+
+test("thousands of waits and results of many megabytes are divided into messages, and lists into pages", () =>
+  Scenario.run(
+    async (_scenario, { topic, queue }) => {
+      await queue.create({ keepFinished });
+      const lengthOf = (value: number): number => (value < 100 ? 65_000 : value % 50);
+      const sent = await Promise.all(numbers(2_500).map((value) => topic.send(value, { partition: value % 2 })));
+      const results = Promise.all(sent.map((job) => queue.result<string>(job)));
+      await topic.work(GROUP, (value) => "x".repeat(lengthOf(value)), { concurrency: 1_000 });
+
+      assert.deepEqual(
+        (await results).map(({ length }) => length),
+        numbers(2_500).map(lengthOf),
+      );
+      const listed = (await queue.jobs("finished", { limit: 3_000 })).map(({ valuePreview }) => Number(String(valuePreview)));
+      assert.deepEqual(
+        listed.sort((a, b) => a - b),
+        numbers(2_500),
+      );
+    },
+    { partitions: 2 },
+  ));

@@ -1,0 +1,79 @@
+import { QuireError } from "../../base/errors.js";
+import { systemClock } from "../../base/system-ports.js";
+import { printable } from "../../base/text/fit-text.js";
+import { DELAY_MS_MAX } from "../../base/waiting.js";
+import type { JobDetails } from "../../client/index.js";
+import { formatShare } from "../../console/web/model/format.js";
+import { formatFromNow, formatPlace } from "../../console/web/model/queues.js";
+import { command } from "../command-line/command.js";
+import { connectionOptions } from "../options/connection.js";
+import { durationWithin, jobOf, whichJobOptions } from "../options/job-options.js";
+import { jsonOption } from "../options/shared-options.js";
+import { print, printJson, properties } from "../output/print.js";
+import { queueArgument, queueTitle, queueTopicOption, withQueue } from "../queues/find-queue.js";
+import { bytesCell } from "../queues/previews.js";
+import { jsonOf } from "../queues/show-jobs.js";
+
+const PREVIEW_WIDTH = 100;
+
+export const queueJobCommand = command({
+  usage: "queue job <group>",
+  summary: "Show one job with its state, stack trace and result",
+  positionals: queueArgument,
+  options: {
+    ...whichJobOptions,
+    wait: { type: "string", describe: "First wait for the result, optionally up to a time such as 5min. Fails if the job ends without one" },
+    ...queueTopicOption,
+    ...jsonOption,
+    ...connectionOptions,
+  },
+  examples: [
+    ["$0 queue job mailer --job 3:1200", "why a job has failed"],
+    ["$0 queue job renderer --id report-7 --wait --json", "in a group with --keep-finished"],
+  ],
+  async run(args) {
+    const which = jobOf(args);
+    const timeoutMs = durationWithin("wait", args.wait || undefined, { min: 1, max: DELAY_MS_MAX });
+    await withQueue(args, async (queue, { topic, group }) => {
+      if (args.wait !== undefined) await queue.result(which, timeoutMs === undefined ? {} : { timeoutMs }).catch(rethrowPrintable);
+      const job = await queue.job(which);
+      if (job !== undefined) return args.json ? printJson(jsonOf(withoutBytes(job))) : print(textOf(withoutBytes(job)));
+      const name = typeof which === "string" ? printable(which) : formatPlace(which);
+      const message = `${queueTitle(queue)} has no job ${name}; finished jobs stay only for the time of quire queue update --keep-finished`;
+      throw new QuireError("JOB_NOT_FOUND", message, { details: { topic, group } });
+    });
+  },
+});
+
+/** The message contains the error of a worker, which must not control the terminal. */
+function rethrowPrintable(thrown: unknown): never {
+  if (!(thrown instanceof QuireError) || thrown.reason === "INTERNAL") throw thrown;
+  throw new QuireError(thrown.reason, printable(thrown.message.replace("(timeoutMs)", "(--wait)")), { details: thrown.details });
+}
+
+type ShownJob = JobDetails & { readonly resultBase64?: string };
+
+const withoutBytes = (job: JobDetails): ShownJob =>
+  Buffer.isBuffer(job.result) ? { ...job, result: undefined, resultBase64: job.result.toString("base64") } : job;
+
+function textOf(job: ShownJob): string {
+  const { state, timeMs, progress, keyPreview, stack } = job;
+  const why = job.outcome ?? job.amqpDeadReason ?? job.deadReason;
+  const time = state === "running" ? "began" : state === "dead" || state === "finished" ? "ended" : "due";
+  const rows: (readonly [string, string | undefined])[] = [
+    ["job", formatPlace(job)],
+    ["id", job.id],
+    ["state", why === undefined ? state : `${state} (${why})`],
+    [time, formatFromNow(timeMs, systemClock.wallMs())],
+    ["attempts", String(job.attempts)],
+    ["worker", job.worker],
+    ["progress", progress === undefined ? undefined : formatShare(progress)],
+    ["key", keyPreview && bytesCell(keyPreview, PREVIEW_WIDTH)],
+    ["value", bytesCell(job.valuePreview, PREVIEW_WIDTH)],
+    ["error", job.error],
+    ["result", JSON.stringify(job.result)],
+    ["result in base64", job.resultBase64],
+  ];
+  const list = properties(rows.flatMap(([name, value]) => (value === undefined ? [] : [[name, printable(value)] as const])));
+  return stack === undefined ? list : `${list}\n\n${stack.split("\n").map(printable).join("\n")}`;
+}
