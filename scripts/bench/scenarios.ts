@@ -51,6 +51,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     "filter-in-reader": { title: "Like filter, with a reader that gets all records and chooses itself", load: filteredRead("reader") },
 
     jobs: { title: "One sender and one worker, 100 B jobs", load: jobs({}), peers: { bullmq: bullmqJobs, rabbitmq: rabbitmqJobs } },
+    "jobs-results": { title: "Like jobs, with a stored result of about 30 B for each", load: jobs({ hasResults: true }) },
     "jobs-ordered": { title: "Like jobs, in the order of each of 10,000 keys", load: jobs({ keys: 10_000 }) },
     "jobs-delayed": { title: "A million jobs that are due in random order within 50 s", load: delayedJobs },
     transactions: { title: "64 concurrent transactions of three 100 B records", load: smallTransactions },

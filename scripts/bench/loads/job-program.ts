@@ -9,6 +9,7 @@ export interface JobPlan {
   /** The URL of Quire's client, or the folder in which a peer's client is installed. */
   readonly library: string;
   readonly jobBytes: number;
+  readonly hasResults?: boolean | undefined;
   readonly keys?: number | undefined;
 }
 
@@ -24,7 +25,7 @@ export interface JobCalls {
 }
 
 interface JobClient {
-  work(onJob: () => void): Promise<unknown>;
+  work(onJob: () => unknown): Promise<unknown>;
   /** Sends jobs, and resolves when they are acknowledged. */
   send(jobs: number): Promise<unknown>;
   /** The limits for concurrent calls of `send`, and for the jobs of one call. */
@@ -109,7 +110,7 @@ function sendAllowed(): void {
 serveParent<JobCalls>({
   async work(plan) {
     const client = await SYSTEMS[plan.system](plan);
-    await client.work(() => void counts.received++);
+    await client.work(plan.hasResults === true ? () => ({ sent: true, number: counts.received++ }) : () => void counts.received++);
   },
   received: () => counts.received,
   async prepareSender(plan) {

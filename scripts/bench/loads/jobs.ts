@@ -41,12 +41,13 @@ export async function sendAndWork(setup: Setup, { plan, backlog, meter }: JobSys
 
 /** With `keys`, the group keeps the order of each key. */
 export const jobs =
-  ({ keys }: Pick<JobPlan, "keys">): Load =>
+  ({ keys, hasResults }: Pick<JobPlan, "keys" | "hasResults">): Load =>
   async (setup) => {
     const cluster = await startCluster(setup);
     const topic = await cluster.createTopic("jobs", { partitions: PARTITIONS });
     await topic.queue("workers").create(keys === undefined ? {} : { order: "key" });
-    const plan = { system: "quire", addresses: cluster.local.addresses, library: setup.build.client, keys } as const;
+    if (hasResults === true) await topic.queue("workers").update({ keepFinished: { ms: 3_600_000 } });
+    const plan = { system: "quire", addresses: cluster.local.addresses, library: setup.build.client, keys, hasResults } as const;
     return await sendAndWork(setup, { plan, backlog: 200_000, meter: cluster.meter("job") });
   };
 
