@@ -1,53 +1,9 @@
-import { createReadStream } from "node:fs";
-import { QuireError } from "../../base/errors.js";
-import { MIB } from "../../base/limits.js";
-import { decoderOf } from "../../config/decoder.js";
-import { markedUnicode, unmarkedUnicode } from "../../config/unicode.js";
+import { readJsonFile } from "../options/read-json-file.js";
 
-const FILE_BYTES_MAX = 256 * MIB;
-const EXPORT = "export the definitions with: rabbitmqctl export_definitions definitions.json";
-
-/** Reads JSON in any Unicode encoding, because PowerShell redirects output as UTF-16. @throws QuireError INVALID_FIELD */
-export async function readDefinitionsFile(path: string): Promise<unknown> {
-  const bytes = await readBytes(path);
-  const decoder = decoderOf(markedUnicode(bytes) ?? unmarkedUnicode(bytes));
-  const text = (decoder.write(bytes) + decoder.end()).replace(/^\uFEFF/, "");
-  if (text.trim() === "") refuse(`${path} is empty; ${EXPORT}`);
-  if (!/^\s*[[{]/.test(text)) refuse(`${path} is not JSON; ${EXPORT}`);
-  // A replaced character would silently rename a queue.
-  const invalid = text.indexOf("\uFFFD");
-  if (invalid >= 0) refuse(`line ${lineAt(text, invalid)} of ${path} has a character that is not valid in UTF-8; save the file as UTF-8`);
-  try {
-    return JSON.parse(text);
-  } catch (thrown) {
-    // The parser's message may quote a password.
-    const position = /at position (\d+)/.exec((thrown as Error).message)?.[1];
-    const isCut = Number(position ?? 0) >= text.trimEnd().length || /end of JSON/.test((thrown as Error).message);
-    return refuse(
-      isCut
-        ? `${path} ends too early; ${EXPORT}`
-        : `${path} is not valid JSON${position ? ` in line ${lineAt(text, Number(position))}` : ""}; correct it, or ${EXPORT}`,
-    );
-  }
-}
-
-async function readBytes(path: string): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  try {
-    for await (const chunk of createReadStream(path)) {
-      size += chunk.length;
-      if (size > FILE_BYTES_MAX) break;
-      chunks.push(chunk);
-    }
-  } catch (thrown) {
-    refuse(`cannot read ${path} (${(thrown as NodeJS.ErrnoException).code}); give the path of a file with RabbitMQ's definitions`);
-  }
-  return size > FILE_BYTES_MAX ? refuse(`${path} has more than ${FILE_BYTES_MAX / MIB} MiB; import one virtual host at a time`) : Buffer.concat(chunks);
-}
-
-const lineAt = (text: string, position: number): number => text.slice(0, position).split("\n").length;
-
-function refuse(message: string): never {
-  throw new QuireError("INVALID_FIELD", message);
-}
+/** @throws QuireError INVALID_FIELD */
+export const readDefinitionsFile = (path: string): Promise<unknown> =>
+  readJsonFile(path, {
+    content: "RabbitMQ's definitions",
+    remedy: "export the definitions with: rabbitmqctl export_definitions definitions.json",
+    sizeRemedy: "import one virtual host at a time",
+  });

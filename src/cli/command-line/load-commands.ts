@@ -53,6 +53,11 @@ const queueCommands: Commands = {
   dead: async (args) => commandGroup("queue dead", "List, retry and discard dead letters", await load("queue dead", deadLetterCommands, args)),
 };
 
+const flowCommands: Commands = {
+  send: async () => (await import("../commands/flow-send.js")).flowSendCommand,
+  show: async () => (await import("../commands/flow-show.js")).flowShowCommand,
+};
+
 const scheduleCommands: Commands = {
   list: async () => (await import("../commands/schedule-list.js")).scheduleListCommand,
   set: async () => (await import("../commands/schedule-set.js")).scheduleSetCommand,
@@ -197,6 +202,7 @@ const commands: Commands = {
   consume: async () => (await import("../commands/consume.js")).consumeCommand,
   group: async (args) => commandGroup("group", "Show, reset and delete consumer groups", await load("group", groupCommands, args)),
   queue: async (args) => commandGroup("queue", "Show and change queue groups, their jobs and dead letters", await load("queue", queueCommands, args)),
+  flow: async (args) => commandGroup("flow", "Send and show jobs that wait for other jobs", await load("flow", flowCommands, args)),
   schedule: async (args) => commandGroup("schedule", "Show, set and delete repeating jobs", await load("schedule", scheduleCommands, args)),
   schema: async (args) => commandGroup("schema", "Keep schemas, and check their changes", await load("schema", schemaCommands, args)),
   transaction: async (args) => commandGroup("transaction", "Show and abort open transactions", await load("transaction", transactionCommands, args)),

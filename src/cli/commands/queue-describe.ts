@@ -80,6 +80,7 @@ function notesOf(queue: QueueDescription, words: string): string[] {
       `Full: too many jobs run or have failed in ${plural(fullPartitions, "partition")}, where no new jobs begin. See quire queue jobs ${words} --state retrying`,
     ],
     [queue.unfiltered > 0, `Unfiltered: the numbers lack ${plural(queue.unfiltered, "record")} that the filter has not decided on yet.`],
+    [queue.blocked > 0, `Blocked: children hold back ${plural(queue.blocked, "delayed job")}. See quire queue jobs ${words} --state blocked`],
     [heldKeys > 0, `Held: the jobs of ${plural(heldKeys, "key")} wait behind a dead letter. See quire queue dead list ${words}`],
     [unwrittenDeadLetters > 0, `Unwritten: topic ${deadLetterTopic} has not acknowledged ${plural(unwrittenDeadLetters, "dead letter")} yet.`],
   ];

@@ -4,6 +4,7 @@ import { clientMutants } from "./client-mutants.js";
 import { clusterMutants } from "./cluster-mutants.js";
 import { compactionMutants } from "./compaction-mutants.js";
 import { consensusMutants } from "./consensus-mutants.js";
+import { flowMutants } from "./flow-mutants.js";
 import { followMutants } from "./follow-mutants.js";
 import { groupMutants } from "./group-mutants.js";
 import { mqttMutants } from "./mqtt-mutants.js";
@@ -32,6 +33,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...queueMutants,
   ...workMutants,
   ...resultMutants,
+  ...flowMutants,
   ...transactionMutants,
   ...operationMutants,
   ...compactionMutants,

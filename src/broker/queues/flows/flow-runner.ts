@@ -139,7 +139,7 @@ const FATES: Readonly<Record<JobEnd["state"], string>> = {
   pending: "runs again",
   cancelled: "was cancelled",
   expired: "has expired",
-  duplicate: "was replaced",
+  duplicate: "was a duplicate",
   discarded: "was discarded",
   skipped: "did not match the filter of its group",
   missing: "is missing: its record or topic was deleted, or its group began after it",

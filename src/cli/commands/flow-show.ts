@@ -1,0 +1,44 @@
+import { QuireError } from "../../base/errors.js";
+import { printable } from "../../base/text/fit-text.js";
+import type { FlowDescription } from "../../client/index.js";
+import { formatPlace } from "../../console/web/model/queues.js";
+import { command } from "../command-line/command.js";
+import { showReport, watchOption } from "../live/show-report.js";
+import { connectionOptions } from "../options/connection.js";
+import { jobOf, whichJobOptions } from "../options/job-options.js";
+import { jsonOption } from "../options/shared-options.js";
+import { table } from "../output/print.js";
+import { findQueue, queueArgument, queueTitle, queueTopicOption, queueWords } from "../queues/find-queue.js";
+
+export const flowShowCommand = command({
+  usage: "flow show <group>",
+  summary: "Show the flow of a job as a tree, with the state of each job",
+  positionals: queueArgument,
+  options: { ...whichJobOptions, ...queueTopicOption, ...watchOption, ...jsonOption, ...connectionOptions },
+  examples: [["$0 flow show render --id report-7 --watch", "any job of a flow leads to the whole tree"]],
+  async run(args) {
+    const job = jobOf(args);
+    await showReport(args, {
+      title: `quire flow show ${queueWords(args)}`,
+      async get(quire) {
+        // A flow may wait for a group that does not exist yet.
+        const queue = quire.topic(args.topic ?? (await findQueue(quire, args)).topic).queue(args.group);
+        const flow = await queue.flow(job);
+        if (flow !== undefined) return flow;
+        const name = typeof job === "string" ? printable(job) : formatPlace(job);
+        throw new QuireError("JOB_NOT_FOUND", `job ${name} of ${queueTitle(queue)} is unknown, is in no flow, or its flow is finished and no longer kept`);
+      },
+      json: (flow) => flow,
+      text: (flow) => table(["TOPIC", "GROUP", "JOB", "ID", "STATE", "ON FAILURE", "ERROR"], rowsOf(flow, "", "")),
+    });
+  },
+});
+
+function rowsOf(job: FlowDescription, branch: string, indent: string): string[][] {
+  const { topic, group = "-", id = "-", state, onFailure = "-", error = "-", children, childCount } = job;
+  return [
+    [branch + topic, group, job.offset < 0 ? "-" : formatPlace(job), printable(id), state, onFailure, printable(error)],
+    ...children.flatMap((child, at) => (at === childCount - 1 ? rowsOf(child, `${indent}└ `, `${indent}  `) : rowsOf(child, `${indent}├ `, `${indent}│ `))),
+    ...(children.length < childCount ? [[`${indent}└ and ${childCount - children.length} more`, "", "", "", "", "", ""]] : []),
+  ];
+}
