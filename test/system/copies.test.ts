@@ -1,6 +1,8 @@
 /** Appends at given offsets, and everything that reads a partition with gaps. */
+
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
+import { IdMode } from "../../src/base/queues/job-options.js";
 import { type CopiedBatch, copyLimits } from "../../src/base/records/copied-batch.js";
 import { encodeJobIndex } from "../../src/broker/formats/job-index.js";
 import { startMemoryCluster } from "../support/memory-cluster.js";
@@ -149,6 +151,17 @@ test("consumer groups and queue groups count and get only the records, also afte
     await worker.close();
     assert.deepEqual(sorted(worked), SPARSE_OFFSETS);
   }
+});
+
+test("a copy drops replaced jobs, and keeps the unique jobs that a group of its source has skipped", async () => {
+  const job = { position: 0, priority: 0, dueMs: 0, expiresMs: 0, key: 0, tenant: 0, jobId: "id", uniqueUntilMs: 0, isDuplicate: false };
+  const verdicts = [{}, { idMode: IdMode.replace, replaces: [0] }, { idMode: IdMode.unique, rivals: [1] }];
+  const batches = verdicts.map((verdict, at) => ({ ...batchAt(at), jobs: encodeJobIndex({ occurrence: undefined, jobs: [{ ...job, ...verdict }] }) }));
+  await copy("verdicts", batches, 3);
+  const topic = quire.topic("verdicts");
+  const worker = await topic.work("workers", () => {}, { filter: { where: "kind IS NULL" } });
+  await untilQueue(topic.queue("workers"), ({ totals }) => totals.cancelled === 1 && totals.done === 2);
+  await worker.close();
 });
 
 test("job ids work after the highest end of a copy", async () => {

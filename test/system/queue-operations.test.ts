@@ -71,6 +71,21 @@ test("jobs are produced with a priority and a delay, described, cancelled and dr
   assert.equal((await queue.describe()).totals.discarded, 3);
 });
 
+test("the command line debounces, reschedules and promotes a job that has its own attempts", async () => {
+  const queue = await createQueue("pages", "indexer");
+  await quire("produce pages --job-id p --debounce 1h --attempts 1", { input: "1\n2\n" });
+  const deliverAt = new Date(Date.now() + 5 * 3_600_000).toISOString();
+  assert.equal(await quire(`queue reschedule indexer --id p --at ${deliverAt}`), `Job p is due at ${deliverAt}.\n`);
+  assert.match(await quire("queue jobs indexer --state delayed"), /VALUE\n0:1 .* in 5 h +2\n$/);
+  assert.equal((await run("queue promote indexer --job 0:0")).code, 4);
+  assert.match((await run("produce pages --unique", { input: "3\n" })).stderr, /--unique needs --job-id/);
+  assert.equal(await quire("queue promote indexer --id p"), "Job p is due now.\n");
+  const worker = await client.topic("pages").work("indexer", () => Promise.reject(new Error("failed")));
+  await untilQueue(queue, ({ totals }) => totals.deadLettered === 1 && totals.failedAttempts === 1);
+  await worker.close();
+  await queue.delete();
+});
+
 test("a group needs its topic only if its name is ambiguous, and is paused, changed and deleted", async () => {
   const [first, second] = [await createQueue("first", "audit"), await createQueue("second", "audit")];
   const [ambiguous, missing, changed] = await Promise.all([

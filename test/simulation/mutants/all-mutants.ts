@@ -7,6 +7,7 @@ import { consensusMutants } from "./consensus-mutants.js";
 import { flowMutants } from "./flow-mutants.js";
 import { followMutants } from "./follow-mutants.js";
 import { groupMutants } from "./group-mutants.js";
+import { jobIdMutants } from "./job-id-mutants.js";
 import { mqttMutants } from "./mqtt-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { operationMutants } from "./operation-mutants.js";
@@ -31,6 +32,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...followMutants,
   ...groupMutants,
   ...queueMutants,
+  ...jobIdMutants,
   ...workMutants,
   ...resultMutants,
   ...flowMutants,
