@@ -14,6 +14,11 @@ export async function inspectJob(dispatcher: Dispatcher, name: JobName): Promise
   if (found !== null && uncommittedOwner(dispatcher.partition, found.offset) !== undefined) {
     throw new QuireError("NOT_READY", `the job at offset ${found.offset} is part of an open transaction; try again when that has ended`, { retryAfterMs: 20 });
   }
+  // A worker may run the job while its grant lingers. The forwarder asks again.
+  if (found !== null && dispatcher.leases.granting.has(found.offset)) {
+    dispatcher.partition.writer.hurry();
+    throw new QuireError("NOT_READY", `the job at offset ${found.offset} is just being leased; try again in a moment`, { retryAfterMs: 20 });
+  }
   return found === null || found.outcome === "forgotten" ? null : await detailsOf(dispatcher, found.offset);
 }
 
