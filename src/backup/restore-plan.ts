@@ -4,7 +4,7 @@ import { sumOf } from "../base/algorithms/sum-of.js";
 import { settingsForCopy } from "../base/amqp/copy-settings.js";
 import { keyOfName } from "../base/amqp/descriptions.js";
 import { QuireError } from "../base/errors.js";
-import { AMQP_LEVEL, FILTERS_LEVEL, KAFKA_LEVEL, MQTT_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
+import { AMQP_LEVEL, FILTERS_LEVEL, JOB_FEATURES_LEVEL, KAFKA_LEVEL, MQTT_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
 import { checkTopicName } from "../base/names.js";
 import { RESTORE_ORIGIN_PREFIX } from "../base/records/copied-batch.js";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../client/index.js";
@@ -94,6 +94,7 @@ export async function planRestore(quire: Quire, destination: Destination, point:
     topics[at] = { name, source, action, options: { ...options, replicas: found?.replicas ?? options.replicas }, origin, bytes, milestones };
   });
   await checkGroups(quire, topics);
+  await checkSchedules(quire, topics);
   await checkKafkaGroups(quire, topics);
   await checkHiddenJobs(quire, topics);
   await checkFilters(quire, topics);
@@ -235,6 +236,11 @@ async function checkKafkaGroups(quire: Quire, topics: readonly PlannedTopic[]): 
     "GROUP_NOT_EMPTY",
     `${kafkaGroupText(busy.name)} has members, so its offsets cannot be restored; stop its consumers, or use --no-groups`,
   );
+}
+
+async function checkSchedules(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
+  const found = topics.flatMap(({ source }) => source.schedules).find(({ overlap, missed }) => overlap || missed);
+  if (found !== undefined) await checkLevel(quire, JOB_FEATURES_LEVEL, `schedule ${found.name} has the option overlap or missed, which needs`);
 }
 
 async function checkFilters(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {

@@ -133,6 +133,8 @@ export const queueLimits = {
   /** Maximum size of the filters of all groups together. They are part of the cluster metadata. */
   filtersBytes: 4 * MIB,
   schedules: 10_000,
+  /** Maximum number of occurrences that a schedule with `missed: "all"` is behind. Older ones are dropped. */
+  missedOccurrences: 1_000,
   /** Maximum size of the records of all schedules together. They are part of the cluster metadata. */
   schedulesBytes: 16 * MIB,
   scheduleRecordBytes: 64 * KIB,

@@ -31,6 +31,7 @@ export type {
 } from "../base/mqtt/descriptions.js";
 export type { ChangedMappings as ChangedMqttMappings, Mapping as MqttMapping, MappingTable as MqttMappings } from "../base/mqtt/mapping.js";
 export type { OnChildFailure } from "../base/queues/flow-link.js";
+export type { MissedOccurrences, ScheduleHolder, ScheduleOverlap } from "../base/queues/schedule-rules.js";
 export type { AcksName, CompressionName } from "../base/records/record-batch.js";
 export type { AmqpAdmin, AmqpPageOptions, ImportDefinitionsOptions, ListAmqpOptions } from "./admin/amqp.js";
 export type { AmqpDeclarations, AmqpNames, AmqpObjects, AmqpQueueStorage } from "./admin/amqp-description.js";

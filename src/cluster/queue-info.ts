@@ -1,7 +1,9 @@
 /** Queue groups and schedules in the cluster metadata, and the ports to read and change them. The state of jobs is in the partitions. */
+
 import type { ServedQueue } from "../base/amqp/topology.js";
 import type { QueueSettings } from "../base/queues/queue-settings.js";
 import type { Recurrence } from "../base/queues/recurrence.js";
+import type { MissedOccurrences, ScheduleOverlap } from "../base/queues/schedule-rules.js";
 
 export interface QueueGroupInfo {
   /** Groups and schedules share one counter for ids. No id is used twice. */
@@ -30,6 +32,9 @@ export interface ScheduleSpec extends Recurrence {
   readonly record: ScheduledRecord;
   readonly priority: number;
   readonly tenant: string;
+  /** Absent for the default, like `missed`. From feature level 9 on. */
+  readonly overlap?: Exclude<ScheduleOverlap, "allow"> | undefined;
+  readonly missed?: Exclude<MissedOccurrences, "recent"> | undefined;
 }
 
 export interface ScheduleInfo extends ScheduleSpec {

@@ -46,7 +46,7 @@ const FRESH_MS = 500;
 const SHARE_MAX = 0.1;
 /** Without this limit, a report that has waited a minute for a disk would be used for ten minutes. */
 const FRESH_MS_MAX = 10_000;
-/** The log names all held schedules. */
+/** The log names all schedules that the broker cannot interpret. */
 const HELD_SCHEDULES_MAX = 1_000;
 
 /** A report, and what only the metrics of this broker contain. */

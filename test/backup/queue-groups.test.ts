@@ -194,6 +194,18 @@ for (const records of [0, 1]) {
   });
 }
 
+test("a schedule keeps its overlap and missed, and is not restored below level 9", async (context) => {
+  const { quire, topic, backUp, restore, pretendLevel8 } = await setUp(context);
+  await topic.schedule("report", 1, { cron: "0 0 1 6 *", overlap: "wait", missed: "all" });
+  await backUp();
+  const restored = await restore();
+  const [schedule] = await quire.schedules({ topic: "restored" });
+  assert.deepEqual([schedule?.overlap, schedule?.missed], ["wait", "all"]);
+  await restored.delete();
+  pretendLevel8();
+  await assert.rejects(restore(), /schedule report has the option overlap or missed/);
+});
+
 test("below level 9, a repeated restore ends its own pause, but not that of a group that has worked since", async (context) => {
   const { quire, calls, topic, work, backUp, restore, pretendLevel8 } = await setUp(context);
   pretendLevel8();

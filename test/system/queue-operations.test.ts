@@ -169,6 +169,14 @@ test("a schedule is set, listed and deleted, and the events of its jobs are prin
   await until("the schedule is gone", async () => (await client.schedules({ topic: "checks" })).length === 0);
 });
 
+test("the list of schedules names the job that holds one back", async () => {
+  await createQueue("imports", "importer");
+  await quire("schedule set imports sync --every 100ms --overlap wait --missed last --value go");
+  await until("the schedule is held back", async () => (await client.schedules({ topic: "imports" }))[0]?.heldBy !== undefined);
+  const shown = /held back +wait +last .*because its job 0:0 is unfinished in queue group importer/s;
+  await until("the list says so", async () => shown.test(await quire("schedule list --topic imports")));
+});
+
 test("the console lists and changes groups, jobs and schedules", async (context) => {
   const queue = await createDeadLetters("parcels", "courier");
   const api = await serveApi(context, await cluster.connect());

@@ -93,9 +93,9 @@ export class LocalQueues implements QueuePartitionOwner {
     return [...this.#queues.values()];
   }
 
-  /** The held schedules in the partitions that this broker leads. */
+  /** The held schedules in the partitions that this broker leads: those that it cannot interpret, then those held longest. */
   get heldSchedules(): readonly HeldSchedule[] {
-    return [...this.#led.values()].flatMap(({ heldSchedules }) => heldSchedules);
+    return [...this.#led.values()].flatMap(({ heldSchedules }) => heldSchedules).sort((a, b) => (a.heldBy?.sinceMs ?? 0) - (b.heldBy?.sinceMs ?? 0));
   }
 
   hasGroups(topic: string): boolean {

@@ -5,6 +5,7 @@ import type { ServedQueue } from "../../base/amqp/topology.js";
 import type { QuireError } from "../../base/errors.js";
 import type { EncodedResults, JobOutcome } from "../../base/queues/job-results.js";
 import type { PrioritySet } from "../../base/queues/priority-share.js";
+import type { ScheduleHolder } from "../../base/queues/schedule-rules.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { DecodedRecord } from "../formats/record-codec.js";
 import type { FlowAnswer, FlowKind, FlowRequest } from "./flows/flows-port.js";
@@ -280,10 +281,11 @@ export interface QueueCluster {
   borrowPermits(group: number, reports: readonly TenantReport[]): Promise<readonly TenantAnswer[]>;
 }
 
-/** A schedule that the leader of its partition cannot interpret, and that therefore appends nothing. */
+/** A schedule that appends nothing, because the leader of its partition cannot interpret it or because it is `heldBy` its last job. */
 export interface HeldSchedule {
   readonly topic: string;
   readonly partition: number;
   readonly name: string;
   readonly why: string;
+  readonly heldBy?: ScheduleHolder | null;
 }

@@ -1,5 +1,6 @@
+import { describeHolder } from "../../base/queues/schedule-rules.js";
 import { systemClock } from "../../base/system-ports.js";
-import { formatRecurrence } from "../../console/web/model/queues.js";
+import { formatFromNow, formatRecurrence } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
@@ -22,18 +23,24 @@ export const scheduleListCommand = command({
     const nowMs = systemClock.wallMs();
     print(
       table(
-        ["TOPIC", "SCHEDULE", "WHEN", "NEXT", "PRIORITY", "KEY", "VALUE"],
+        ["TOPIC", "SCHEDULE", "WHEN", "NEXT", "OVERLAP", "MISSED", "PRIORITY", "KEY", "VALUE"],
         schedules.map((schedule) => [
           schedule.topic,
           schedule.name,
           formatRecurrence(schedule),
           formatNext(schedule, nowMs),
+          schedule.overlap,
+          schedule.missed,
           schedule.priority,
           bytesCell(schedule.keyBytes, CELL_WIDTH),
           bytesCell(schedule.valueBytes, CELL_WIDTH),
         ]),
       ),
     );
-    for (const { topic, name, problem } of schedules) if (problem !== undefined) print(`Schedule ${name} of topic ${topic} is ${problem}.`);
+    for (const { topic, name, problem, heldBy } of schedules) {
+      const subject = `Schedule ${name} of topic ${topic}`;
+      if (problem !== undefined) print(`${subject} is ${problem}.`);
+      if (heldBy !== undefined) print(`${subject} is held back (since ${formatFromNow(heldBy.sinceMs, nowMs)}), because ${describeHolder(heldBy)}.`);
+    }
   },
 });

@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
+import { MISSED_OCCURRENCES, SCHEDULE_OVERLAPS } from "../../base/queues/schedule-rules.js";
 import { systemClock } from "../../base/system-ports.js";
 import type { ScheduleOptions } from "../../client/index.js";
 import { formatRecurrence } from "../../console/web/model/queues.js";
@@ -21,6 +22,8 @@ export const scheduleSetCommand = command({
     cron: { type: "string", requiresArg: true, conflicts: "every", describe: "Minute, hour, day of the month, month and day of the week, in quotes" },
     "time-zone": { type: "string", requiresArg: true, conflicts: "every", describe: "Time zone of --cron, such as Europe/Berlin. Default: UTC" },
     every: { type: "string", requiresArg: true, describe: "Interval, such as 5min. It counts from now" },
+    overlap: { choices: SCHEDULE_OVERLAPS, default: "allow" as const, describe: "What an occurrence does while the previous job is unfinished" },
+    missed: { choices: MISSED_OCCURRENCES, default: "recent" as const, describe: "Occurrences to append late after an outage" },
     value: { type: "string", requiresArg: true, demandOption: true, describe: "Value of the record" },
     key: { type: "string", requiresArg: true, describe: "Key of the record" },
     header: { type: "string", array: true, requiresArg: true, describe: "A header of the record as NAME=VALUE; can be given several times" },
@@ -31,6 +34,7 @@ export const scheduleSetCommand = command({
   examples: [
     [`$0 schedule set emails digest --cron "30 8 * * mon-fri" --time-zone Europe/Berlin --value '{"kind":"digest"}'`, "on workdays at 8:30"],
     ["$0 schedule set checks ping --every 1min --value ping", "setting the same schedule again changes nothing"],
+    ["$0 schedule set imports sync --every 5min --overlap skip --value sync", "never two at a time"],
   ],
   async run(args) {
     if (args.cron === undefined && args.every === undefined) throw new QuireError("INVALID_FIELD", "the schedule has no time; give --cron or --every");
@@ -38,6 +42,8 @@ export const scheduleSetCommand = command({
       ...ifGiven("cron", args.cron),
       ...ifGiven("timeZone", args["time-zone"]),
       ...ifGiven("everyMs", durationWithin("every", args.every, INTERVAL_MS)),
+      overlap: args.overlap,
+      missed: args.missed,
       ...ifGiven("key", args.key),
       ...ifGiven("headers", args.header?.map(parseHeader)),
       ...ifGiven("priority", priorityOf(args.priority)),

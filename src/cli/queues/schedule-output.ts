@@ -10,14 +10,15 @@ export const scheduleArguments = { ...topicArgument, name: { type: "string", dem
 /** Every schedule has the same fields. Keys and values are text or base64, as in `quire consume --json`. */
 export function scheduleJson({ keyBytes, valueBytes, ...schedule }: ScheduleDescription): object {
   return {
-    ...Object.fromEntries(Object.entries({ ...schedule, problem: schedule.problem }).map(([name, value]) => [name, value ?? null])),
+    ...Object.fromEntries(Object.entries({ ...schedule, problem: schedule.problem, heldBy: schedule.heldBy }).map(([name, value]) => [name, value ?? null])),
     ...bytesField("key", keyBytes && Buffer.from(keyBytes)),
     ...bytesField("value", valueBytes && Buffer.from(valueBytes)),
   };
 }
 
 /** `28 Dec 2026 08:30:00 (in 3 d)`, in local time. */
-export function formatNext({ nextMs, problem }: ScheduleDescription, nowMs: number): string {
+export function formatNext({ nextMs, problem, heldBy }: ScheduleDescription, nowMs: number): string {
+  if (heldBy !== undefined) return "held back";
   if (nextMs === undefined) return problem === undefined ? "never" : "held";
   return `${formatDay(nextMs, "local")} ${formatClock(nextMs, "local")} (${formatFromNow(nextMs, nowMs)})`;
 }

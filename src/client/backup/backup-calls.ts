@@ -18,7 +18,8 @@ export type { BackupPartition, CapturedPartition };
 /** @internal */
 export type FinishedJobs = Pick<CaptureJobsResponse, "finished" | "deadLetters">;
 /** @internal */
-export type RawSchedule = Omit<ScheduleMessage, "nextMs" | "problem">;
+/** The backups of earlier releases lack `overlap` and `missed`. */
+export type RawSchedule = Omit<ScheduleMessage, "nextMs" | "problem" | "heldBy" | "overlap" | "missed"> & Partial<Pick<ScheduleMessage, "overlap" | "missed">>;
 
 /** @internal */
 export interface RawQueue {
@@ -200,7 +201,7 @@ export class BackupCalls {
     const schedules: RawSchedule[] = [];
     for (let pageToken = ""; ; ) {
       const page = await this.#client.metadata.calls.call(queueService.ListSchedules, { pageToken });
-      for (const { nextMs: _, problem: _problem, ...schedule } of page.schedules) schedules.push(withoutMarks(schedule));
+      for (const { nextMs: _, problem: _problem, heldBy: _heldBy, ...schedule } of page.schedules) schedules.push(withoutMarks(schedule));
       if (page.nextPageToken === "") return schedules;
       pageToken = page.nextPageToken;
     }

@@ -1,8 +1,18 @@
+import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
 import { queueLimits } from "../../base/limits.js";
 import { checkScheduleName } from "../../base/names.js";
+import {
+  MISSED_OCCURRENCES,
+  type MissedOccurrences,
+  SCHEDULE_OVERLAPS,
+  SCHEDULE_RULES,
+  type ScheduleHolder,
+  type ScheduleOverlap,
+} from "../../base/queues/schedule-rules.js";
+import { jobFeaturesNotEnabled } from "../../base/refusals.js";
 import { abortable } from "../../base/waiting.js";
 import type { ScheduleMessage } from "../../wire/messages/queue-messages.js";
-import { queueService } from "../../wire/services.js";
+import { clusterService, queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
@@ -18,6 +28,21 @@ export interface ScheduleOptions extends CallLimits {
   readonly timeZone?: string;
   /** An interval in milliseconds, from 100 to 366 days. It counts from the time at which it was set. */
   readonly everyMs?: number;
+  /**
+   * What happens to an occurrence while some queue group has not finished the previous one's job, or the topic has no queue group yet.
+   * - `allow` (default): it is appended.
+   * - `skip`: it is dropped.
+   * - `wait`: the newest such occurrence is appended when the job is finished. With `missed: "all"`, each of them is, one job at a time.
+   */
+  readonly overlap?: ScheduleOverlap;
+  /**
+   * The occurrences that are appended late after an outage of the cluster.
+   * - `recent` (default): those of the last ten minutes, and the first of the older ones.
+   * - `skip`: none, except the newest if it is at most a minute late.
+   * - `last`: the newest.
+   * - `all`: the newest 1,000, in their order.
+   */
+  readonly missed?: MissedOccurrences;
   readonly key?: Key;
   readonly headers?: Headers;
   readonly priority?: number;
@@ -30,6 +55,8 @@ export interface ScheduleDescription {
   readonly cron: string | undefined;
   readonly timeZone: string | undefined;
   readonly everyMs: number | undefined;
+  readonly overlap: ScheduleOverlap;
+  readonly missed: MissedOccurrences;
   readonly priority: number;
   readonly keyBytes: Uint8Array | undefined;
   readonly valueBytes: Uint8Array | undefined;
@@ -37,12 +64,20 @@ export interface ScheduleDescription {
   readonly nextMs: number | undefined;
   /** Present if a broker cannot interpret the schedule, for example because its Node lacks the time zone. Says which broker and why. */
   readonly problem?: string;
+  /** Present in `Quire.schedules` while `overlap` holds the schedule back. It can be a few seconds old. */
+  readonly heldBy?: ScheduleHolder;
 }
 
-const SCHEDULE_NAMES = ["cron", "timeZone", "everyMs", "key", "headers", "priority", "tenant", "timeoutMs", "signal"];
+const SCHEDULE_NAMES = ["cron", "timeZone", "everyMs", "overlap", "missed", "key", "headers", "priority", "tenant", "timeoutMs", "signal"];
 const INTERVAL = { value: 0, min: queueLimits.scheduleIntervalMsMin, max: queueLimits.delayMs };
 
 const bytesOf = (content: Uint8Array | string): Uint8Array => (typeof content === "string" ? Buffer.from(content) : content);
+
+/** Returns the number of a choice in the protocol. */
+function numberOf(option: string, given: string | undefined, choices: readonly string[]): number {
+  const number = given === undefined ? 0 : choices.indexOf(given);
+  return number >= 0 ? number : refuse(option, `${option} is ${JSON.stringify(given)}; use one of ${choices.join(", ")}`);
+}
 
 /** Sets, lists and deletes schedules. `Topic` and `Quire` document the methods. @internal */
 export class Schedules {
@@ -60,6 +95,8 @@ export class Schedules {
     const { cron = "", timeZone = "", everyMs } = options;
     if (typeof cron !== "string" || typeof timeZone !== "string") refuse("cron", "cron and timeZone must be strings");
     if (everyMs !== undefined) checkNumber("everyMs", everyMs, INTERVAL);
+    const overlap = numberOf("overlap", options.overlap, SCHEDULE_OVERLAPS);
+    const missed = numberOf("missed", options.missed, MISSED_OCCURRENCES);
     const record = writeRequest(value, serializer, 0, options, options);
     const { validation } = record;
     const invalid = validation instanceof Promise ? await (options.signal === undefined ? validation : abortable(validation, options.signal)) : validation;
@@ -70,14 +107,25 @@ export class Schedules {
       cron,
       timeZone,
       everyMs,
+      overlap,
+      missed,
       key: record.key,
       value: record.value === undefined ? undefined : bytesOf(record.value),
       headers: record.headers.map((header) => ({ key: header.key, value: bytesOf(header.value) })),
       priority: record.job?.priority,
       tenant: record.job?.tenant,
     };
+    if (overlap + missed > 0) await this.#checkLevel(options);
     const response = await this.#metadata.calls.call(queueService.SetSchedule, { schedule }, { timeoutMs: this.#timeoutMs, ...options });
     return scheduleDescription(response.schedule as ScheduleMessage);
+  }
+
+  /** A broker of an earlier release would ignore `overlap` and `missed`. */
+  async #checkLevel(limits: CallLimits): Promise<void> {
+    if (this.#metadata.cache.featureLevel >= JOB_FEATURES_LEVEL) return;
+    const { metadata } = await this.#metadata.calls.call(clusterService.GetMetadata, { pageSize: 1 }, limits);
+    const featureLevel = Math.max(1, metadata?.featureLevel ?? 0);
+    if (featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(featureLevel, SCHEDULE_RULES);
   }
 
   async list(topic: string, limits: CallLimits): Promise<ScheduleDescription[]> {
@@ -99,15 +147,31 @@ export class Schedules {
   }
 }
 
-const scheduleDescription = ({ topic, name, cron, timeZone, everyMs, priority, key, value, nextMs, problem }: ScheduleMessage): ScheduleDescription => ({
+const scheduleDescription = ({
+  topic,
+  name,
+  cron,
+  timeZone,
+  everyMs,
+  priority,
+  key,
+  value,
+  nextMs,
+  problem,
+  heldBy,
+  ...rules
+}: ScheduleMessage): ScheduleDescription => ({
   topic,
   name,
   cron: cron || undefined,
   timeZone: timeZone || undefined,
   everyMs: everyMs || undefined,
+  overlap: SCHEDULE_OVERLAPS[rules.overlap] ?? "allow",
+  missed: MISSED_OCCURRENCES[rules.missed] ?? "recent",
   priority,
   keyBytes: key,
   valueBytes: value,
   nextMs: nextMs || undefined,
   ...(problem !== "" && { problem }),
+  ...(heldBy && { heldBy: { ...heldBy } }),
 });

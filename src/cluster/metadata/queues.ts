@@ -174,7 +174,9 @@ export class Queues implements MetadataSection, QueuesView {
       return { ...spec, id: this.#nextId, partition: ownPartition, sinceMs: nowMs };
     }
     const hasSameTimes = spec.cron === known.cron && spec.timeZone === known.timeZone && spec.everyMs === known.everyMs;
-    const changed = unlessEqual({ ...known, ...spec, sinceMs: hasSameTimes ? known.sinceMs : nowMs }, known);
+    // A command leaves the defaults out, and must still replace other rules.
+    const rules = (known.overlap ?? known.missed) && { overlap: spec.overlap, missed: spec.missed };
+    const changed = unlessEqual({ ...known, ...spec, ...rules, sinceMs: hasSameTimes ? known.sinceMs : nowMs }, known);
     // Services set their schedules at every start, which must also work while the limit is exceeded.
     if (changed !== known) this.#checkRoomBeside(known);
     return changed;

@@ -47,7 +47,14 @@ function jobsOf(queue: QueueDescription, query: URLSearchParams, nowMs: number):
 /** Returns undefined for a request that is not about queue groups or schedules. */
 export function readQueues([kind, topic, name, part]: readonly string[], query: URLSearchParams, nowMs: number): unknown {
   if (kind === "topics" && name === "schedules") {
-    const when = { cron: "30 8 * * mon-fri", timeZone: "Europe/Berlin", everyMs: undefined, nextMs: nowMs + 7_200_000 };
+    const when = {
+      cron: "30 8 * * mon-fri",
+      timeZone: "Europe/Berlin",
+      everyMs: undefined,
+      nextMs: nowMs + 7_200_000,
+      overlap: "allow",
+      missed: "recent",
+    } as const;
     return { schedules: [{ topic: "orders", name: "digest", priority: 0, key: text("k"), value: text("v"), ...when }], total: 1 } satisfies SchedulesAnswer;
   }
   if (kind !== "queues") return undefined;

@@ -13,7 +13,14 @@ import type { Mutant } from "./mutant.js";
 import { operationMutants } from "./operation-mutants.js";
 import { queueMutants } from "./queue-mutants.js";
 import { replicaMutants } from "./replica-mutants.js";
+
+
 import { resultMutants } from "./result-mutants.js";
+
+
+import { scheduleMutants } from "./schedule-mutants.js";
+
+
 import { storageMutants } from "./storage-mutants.js";
 import { transactionMutants } from "./transaction-mutants.js";
 import { workMutants } from "./work-mutants.js";
@@ -33,6 +40,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...groupMutants,
   ...queueMutants,
   ...jobIdMutants,
+  ...scheduleMutants,
   ...workMutants,
   ...resultMutants,
   ...flowMutants,

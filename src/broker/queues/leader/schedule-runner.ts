@@ -2,15 +2,20 @@ import { QuireError, toQuireError } from "../../../base/errors.js";
 import type { Timer } from "../../../base/ports.js";
 import { NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
 import { nextOrObstacle } from "../../../base/queues/recurrence.js";
+import { describeHolder } from "../../../base/queues/schedule-rules.js";
 import { plainHeader } from "../../../base/records/record-batch.js";
 import type { ScheduleInfo } from "../../../cluster/queue-info.js";
 import { EntryKind } from "../../../replica/replica-ports.js";
 import type { HeldSchedule } from "../queues-port.js";
+import type { PassScheduleStep } from "../state/scheduled-jobs.js";
 import type { JobIntake } from "./job-intake.js";
 import type { LedQueuePartition } from "./led-partition.js";
+import { newestOccurrences, OccurrenceBacklog } from "./missed-occurrences.js";
 
-/** Occurrences that were missed within this time are all appended late. Of older ones only the first is, so that an outage causes no flood. */
+/** By default, occurrences that were missed within this time are all appended late. Of older ones only the first is, to avoid a flood. */
 const CATCH_UP_MS = 600_000;
+/** With `missed: "skip"`, an occurrence may be this late, so that a failover drops no daily job. */
+const LATE_MS_MAX = 60_000;
 /** The longest pause before the time is read again, because it may be corrected or be unknown. Also the pause after a refusal. */
 const PAUSE_MS_MAX = 1_000;
 
@@ -18,7 +23,8 @@ const bytesOf = (base64: string | undefined): Buffer | undefined => (base64 === 
 
 /**
  * Appends the occurrences of one schedule to the partition that owns it. The record index names the occurrence, so the entry that appends a record also
- * notes that it was appended and which ones are skipped, and the next leader continues exactly after these.
+ * notes that it was appended and which ones are skipped, and the next leader continues exactly after these. A decision to append nothing is a step. It
+ * precedes the end of the job that has caused it, so the next leader cannot mistake the occurrence for a missed one.
  */
 export class ScheduleRunner {
   readonly #partition: LedQueuePartition;
@@ -30,6 +36,9 @@ export class ScheduleRunner {
   /** The next occurrence, and the time from which it was computed. */
   #next: { readonly afterMs: number; readonly timeMs: number } | undefined;
   #held: HeldSchedule | undefined;
+  #backlog: OccurrenceBacklog | undefined;
+  /** Set while an occurrence waits for the last job. */
+  #unwatch: (() => void) | undefined;
 
   constructor(partition: LedQueuePartition, intake: JobIntake, schedule: ScheduleInfo) {
     this.#partition = partition;
@@ -38,9 +47,23 @@ export class ScheduleRunner {
     this.#wait(0);
   }
 
-  /** Set while this broker cannot interpret the schedule. It then waits for a change, or for another leader, which treats the pause like an outage. */
+  /** Set while this broker cannot interpret the schedule, or while the last job holds it back. */
   get held(): HeldSchedule | undefined {
-    return this.#held;
+    const { topic, partition, state, services } = this.#partition;
+    const { id, name } = this.#schedule;
+    const { offset = 0, heldSinceMs: sinceMs } = state.scheduledJobs.get(id) ?? {};
+    if (this.#held !== undefined || sinceMs === undefined || !this.#wouldOverlap) return this.#held;
+    const groups = services.queues().groupsOf(topic);
+    const heldBy = { partition, offset, sinceMs, group: groups.find((group) => state.groups.get(group.id)?.isUnfinished(offset))?.name ?? "" };
+    return { topic, partition, name, why: describeHolder(heldBy), heldBy };
+  }
+
+  /** Every group must have finished the last job. Without groups, the job is unfinished while its record exists, because the first group may begin with it. */
+  get #wouldOverlap(): boolean {
+    const { state, replica } = this.#partition;
+    const offset = state.scheduledJobs.get(this.#schedule.id)?.offset;
+    if (this.#schedule.overlap === undefined || offset === undefined) return false;
+    return state.isAwaited(offset) && (offset >= replica.logStartOffset || state.nextNeeded(offset) === offset);
   }
 
   update(schedule: ScheduleInfo): void {
@@ -48,16 +71,20 @@ export class ScheduleRunner {
     this.#schedule = schedule;
     this.#next = undefined;
     this.#held = undefined;
+    this.#backlog = undefined;
     if (!this.#isProposed) this.#wait(0);
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
+    this.#unwatch?.();
   }
 
   #wait(delayMs: number): void {
     this.#timer?.cancel();
+    this.#unwatch?.();
+    this.#unwatch = undefined;
     if (!this.#isStopped) this.#timer = this.#partition.services.clock.after(delayMs, () => this.#check());
   }
 
@@ -77,9 +104,43 @@ export class ScheduleRunner {
     if (typeof timeMs === "string") return this.#hold(timeMs);
     this.#next = { afterMs, timeMs };
     if (timeMs > nowMs) this.#waitUntilDue(timeMs - nowMs);
-    else this.#append(timeMs, Math.max(timeMs, nowMs - CATCH_UP_MS));
+    else if (this.#schedule.overlap !== undefined && !state.scheduledJobs.has(this.#schedule.id)) this.#pass({ throughMs: 0 });
+    else if (this.#wouldOverlap) this.#holdBack(nowMs);
+    else this.#appendDue(timeMs, nowMs);
   }
 
+  get #hasWaited(): boolean {
+    return this.#schedule.overlap === "wait" && this.#partition.state.scheduledJobs.get(this.#schedule.id)?.heldSinceMs !== undefined;
+  }
+
+  #holdBack(nowMs: number): void {
+    if (this.#hasWaited) this.#unwatch = this.#partition.replica.watch(() => this.#wouldOverlap || this.#wait(0));
+    else this.#pass({ throughMs: this.#schedule.overlap === "skip" ? nowMs : 0, heldMs: nowMs });
+  }
+
+  /** Chooses among the occurrences from `timeMs` through `nowMs`. Those that have waited for the last job are not missed. */
+  #appendDue(timeMs: number, nowMs: number): void {
+    const { missed } = this.#schedule;
+    if (missed === "all") {
+      this.#backlog ??= new OccurrenceBacklog(this.#schedule);
+      const oldestMs = this.#backlog.next(timeMs, nowMs);
+      return oldestMs === undefined ? this.#wait(0) : this.#append(oldestMs, oldestMs);
+    }
+    if (missed === undefined && !this.#hasWaited) return this.#append(timeMs, Math.max(timeMs, nowMs - CATCH_UP_MS));
+    const [newestMs = timeMs] = newestOccurrences(this.#schedule, timeMs, nowMs);
+    if (missed === "skip" && !this.#hasWaited && nowMs - newestMs > LATE_MS_MAX) this.#pass({ throughMs: newestMs });
+    else this.#append(newestMs, newestMs);
+  }
+
+  #pass(times: Pick<PassScheduleStep, "throughMs" | "heldMs">): void {
+    this.#isProposed = true;
+    this.#partition.writer.add({ kind: "pass-schedule", schedule: this.#schedule.id, ...times }, (outcome) => {
+      this.#isProposed = false;
+      this.#wait(outcome instanceof Error ? PAUSE_MS_MAX : 0);
+    });
+  }
+
+  /** Waits for a change, or for another leader, which treats the pause like an outage. */
   #hold(why: string): void {
     const { topic, partition, services } = this.#partition;
     const { name } = this.#schedule;

@@ -20,6 +20,7 @@ import { type IdEffect, IdEffects, type SavedIdEffects } from "./id-effects.js";
 import { JobIds } from "./job-ids.js";
 import { type Mark, Marks } from "./marks.js";
 import { type AbandonStep, decodeSteps, type QueueStep } from "./queue-steps.js";
+import { type ScheduledJob, ScheduledJobs } from "./scheduled-jobs.js";
 
 /** A range of offsets whose needed records are in one entry of kind `carriedRecords`. */
 export interface CarriedPiece {
@@ -43,6 +44,7 @@ interface SavedState {
   readonly carriedTo: number;
   readonly pieces: CarriedPiece[];
   readonly occurrences: [number, number][];
+  readonly scheduledJobs?: [number, ScheduledJob][];
   readonly groups: number[];
   readonly idEffects?: SavedIdEffects | undefined;
 }
@@ -54,6 +56,7 @@ export class QueueState implements ModuleState {
   /** The time through which the occurrences of each schedule are appended or skipped, by its id. */
   readonly occurrences = new Map<number, number>();
   readonly finished: FinishedStores = new FinishedStores(this);
+  readonly scheduledJobs = new ScheduledJobs();
   marks = new Marks();
   jobIds = new JobIds();
   idEffects = new IdEffects();
@@ -190,6 +193,7 @@ export class QueueState implements ModuleState {
       carriedTo: this.#carriedTo,
       pieces: this.#pieces,
       occurrences: [...this.occurrences],
+      ...(this.scheduledJobs.size > 0 && { scheduledJobs: [...this.scheduledJobs] }),
       groups: [...this.groups.keys()],
       idEffects: this.idEffects.save(),
     };
@@ -207,6 +211,7 @@ export class QueueState implements ModuleState {
     this.#carriedTo = saved.carriedTo;
     this.#pieces = saved.pieces;
     for (const [schedule, timeMs] of saved.occurrences) this.occurrences.set(schedule, timeMs);
+    for (const [schedule, job] of saved.scheduledJobs ?? []) this.scheduledJobs.set(schedule, job);
     this.marks.read(reader);
     this.jobIds.read(reader);
     this.idEffects = new IdEffects(saved.idEffects);
@@ -217,6 +222,7 @@ export class QueueState implements ModuleState {
   clear(): void {
     this.groups.clear();
     this.occurrences.clear();
+    this.scheduledJobs.clear();
     this.marks = new Marks();
     this.jobIds = new JobIds();
     this.idEffects = new IdEffects();
@@ -239,6 +245,7 @@ export class QueueState implements ModuleState {
     const { baseOffset, acceptedTimeMs, isTransactional } = entry;
     const { occurrence, jobs } = decodeJobIndex(index);
     if (occurrence !== undefined) this.occurrences.set(occurrence.scheduleId, occurrence.timeMs);
+    if (occurrence !== undefined) this.scheduledJobs.appended(occurrence.scheduleId, baseOffset);
     const marksUndelayed = this.marks.offsets.size < UNDELAYED_MARKS_MAX;
     const marks: Mark[] = [];
     for (const job of jobs) {
@@ -278,7 +285,12 @@ export class QueueState implements ModuleState {
       case "end":
         this.groups.delete(step.group);
         return undefined;
+      case "pass-schedule":
+        this.occurrences.set(step.schedule, Math.max(this.occurrences.get(step.schedule) ?? 0, step.throughMs));
+        this.scheduledJobs.passed(step);
+        return undefined;
       case "end-schedule":
+        this.scheduledJobs.delete(step.schedule);
         this.occurrences.delete(step.schedule);
         this.#schedulesVersion = Math.max(this.#schedulesVersion, step.version);
         return undefined;

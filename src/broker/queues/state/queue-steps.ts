@@ -12,6 +12,7 @@ import type { FinishedStep } from "../results/finished-steps.js";
 import type { TenantStep } from "../tenants/tenant-state.js";
 import type { AmqpStep } from "./amqp-group-state.js";
 import type { OwnRetries } from "./own-retries.js";
+import type { PassScheduleStep } from "./scheduled-jobs.js";
 
 /** Only the group of an AMQP queue uses the last two. */
 export const DEAD_REASONS = ["failed", "rejected", "lost", "expired", "unreadable", "maxlen", "delivery_limit"] as const;
@@ -170,6 +171,7 @@ export type QueueStep =
   | { readonly kind: "purge"; readonly before: number }
   /** Forgets offsets whose records compaction had removed before a group began. `offsets` has the start and the end of each range. From feature level 6 on. */
   | { readonly kind: "omit"; readonly offsets: readonly number[] }
+  | PassScheduleStep
   /** Forgets the last occurrence of a schedule that the `QueuesView` of this version no longer has. */
   | { readonly kind: "end-schedule"; readonly schedule: number; readonly version: number };
 

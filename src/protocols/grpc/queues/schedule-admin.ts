@@ -2,12 +2,15 @@
 
 import { type CallContext, maySee } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
+import { JOB_FEATURES_LEVEL } from "../../../base/feature-level.js";
 import { KIB, limits, queueLimits } from "../../../base/limits.js";
 import { checkScheduleName } from "../../../base/names.js";
 import { checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../../base/queues/job-options.js";
 import { checkRecurrence, nextOrObstacle } from "../../../base/queues/recurrence.js";
-import { metadataBehind } from "../../../base/refusals.js";
+import { MISSED_OCCURRENCES, SCHEDULE_OVERLAPS, SCHEDULE_RULES, type ScheduleHolder } from "../../../base/queues/schedule-rules.js";
+import { jobFeaturesNotEnabled, metadataBehind } from "../../../base/refusals.js";
 import { queueTime, timeUnknown } from "../../../broker/queues/queue-services.js";
+import type { HeldSchedule } from "../../../broker/queues/queues-port.js";
 import type { ScheduleInfo, ScheduleSpec } from "../../../cluster/queue-info.js";
 import { changeQueues } from "../../../routing/queues/queue-groups.js";
 import { checkReady } from "../../../routing/topics.js";
@@ -16,12 +19,15 @@ import type * as messages from "../../../wire/messages/queue-messages.js";
 import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
 import { onTopic } from "../security/needs.js";
-import { count, required, topicName } from "../validate.js";
+import { count, refuseField, required, topicName } from "../validate.js";
 
 export async function setSchedule(edge: Edge, request: messages.SetScheduleRequest, context: CallContext): Promise<Init<messages.SetScheduleResponse>> {
   const schedule = parseSchedule(required(request.schedule, "schedule"), edge.time.now().latestMs);
   const nowMs = queueTime(edge);
   if (nowMs === 0) throw timeUnknown();
+  checkReady(edge.view);
+  const { featureLevel } = edge.view;
+  if ((schedule.overlap ?? schedule.missed) !== undefined && featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(featureLevel, SCHEDULE_RULES);
   const { id } = await changeQueues(edge, { kind: "set-schedule", schedule, nowMs }, context);
   const stored = edge.queues.view.schedulesOf(schedule.topic).find((other) => other.id === id);
   if (stored === undefined) throw metadataBehind(edge.view.self, schedule.topic);
@@ -36,7 +42,7 @@ export async function listSchedules(edge: Edge, request: messages.ListSchedulesR
     .filter((topic) => maySee(context, "topic", topic))
     .flatMap((topic) => [...edge.queues.view.schedulesOf(topic)].sort((a, b) => (a.name < b.name ? -1 : 1)));
   const { items, nextPageToken } = page.ofNames(sorted, fullName, ({ record }) => KIB + JSON.stringify(record).length);
-  const held = items.some(({ cron }) => cron !== "") ? await heldByLeaders(edge) : undefined;
+  const held = items.some(({ cron, overlap }) => cron !== "" || overlap !== undefined) ? await heldByLeaders(edge, context) : undefined;
   return { schedules: items.map((schedule) => scheduleMessage(edge, visiblePart(schedule, context), held?.get(fullName(schedule)))), nextPageToken };
 }
 
@@ -44,12 +50,17 @@ const fullName = ({ topic, name }: Pick<ScheduleInfo, "topic" | "name">): string
 
 const heldText = (broker: number, why: string): string => `held while broker ${broker} leads its partition, because ${why}`;
 
-/** Returns the problems of schedules by their `fullName`. A leader may fail to interpret a schedule that this broker understands. */
-async function heldByLeaders({ statistics }: Edge): Promise<ReadonlyMap<string, string>> {
+interface Hold {
+  readonly problem?: string;
+  readonly heldBy?: ScheduleHolder;
+}
+
+/** Returns the holds of schedules by their `fullName`. A leader may fail to interpret a schedule that this broker understands. */
+async function heldByLeaders({ statistics }: Edge, context: CallContext): Promise<ReadonlyMap<string, Hold>> {
   const { brokers } = (await statistics.cluster()).snapshot;
-  return new Map(
-    brokers.flatMap(({ info, report }) => (report?.heldSchedules ?? []).map((held) => [fullName(held), heldText(info.nodeId, held.why)] as const)),
-  );
+  const holdOf = (broker: number, { why, heldBy }: HeldSchedule): Hold =>
+    heldBy ? { heldBy: { ...heldBy, group: maySee(context, "group", heldBy.group) ? heldBy.group : "" } } : { problem: heldText(broker, why) };
+  return new Map(brokers.flatMap(({ info, report }) => (report?.heldSchedules ?? []).map((held) => [fullName(held), holdOf(info.nodeId, held)] as const)));
 }
 
 /** The record of a schedule is only for users who may read the topic, or set its schedules. */
@@ -82,10 +93,15 @@ function parseSchedule(message: messages.ScheduleMessage, nowMs: number): Schedu
     value: value?.toString("base64"),
     headers: headers.map((header) => ({ key: header.key, value: header.value.toString("base64") })),
   };
-  return { topic, name, cron, timeZone, everyMs, record, priority, tenant };
+  const overlap = choiceOf(SCHEDULE_OVERLAPS, message.overlap, "schedule.overlap");
+  const missed = choiceOf(MISSED_OCCURRENCES, message.missed, "schedule.missed");
+  return { topic, name, cron, timeZone, everyMs, record, priority, tenant, ...(overlap !== "allow" && { overlap }), ...(missed !== "recent" && { missed }) };
 }
 
-function scheduleMessage(edge: Edge, schedule: ScheduleInfo, leaderProblem?: string): Init<messages.ScheduleMessage> {
+const choiceOf = <Name>(names: readonly Name[], value: number, field: string): Name =>
+  names[value] ?? refuseField(field, `is ${value}`, `use a value from 0 to ${names.length - 1}`);
+
+function scheduleMessage(edge: Edge, schedule: ScheduleInfo, { problem: leaderProblem, heldBy }: Hold = {}): Init<messages.ScheduleMessage> {
   const next = nextOrObstacle(schedule, Math.max(queueTime(edge), schedule.sinceMs));
   const problem = leaderProblem ?? (typeof next === "string" ? heldText(edge.view.self, next) : undefined);
   const { key, value, headers } = schedule.record;
@@ -96,5 +112,8 @@ function scheduleMessage(edge: Edge, schedule: ScheduleInfo, leaderProblem?: str
     headers: headers.map((header) => ({ key: header.key, value: Buffer.from(header.value, "base64") })),
     nextMs: typeof next === "number" && problem === undefined ? next : 0,
     problem,
+    overlap: SCHEDULE_OVERLAPS.indexOf(schedule.overlap ?? "allow"),
+    missed: MISSED_OCCURRENCES.indexOf(schedule.missed ?? "recent"),
+    heldBy,
   };
 }

@@ -152,8 +152,8 @@ export class PartitionObserver {
   }
 
   #applyStep(step: Exclude<QueueStep, { kind: "begin" }>, term: number, proposedMs: number): void {
-    if (step.kind === "sweep" || step.kind === "sweep-ids" || step.kind === "end-schedule" || step.kind === "omit") return;
     if (step.kind === "keep-finished" || step.kind === "sweep-finished" || step.kind === "import-finished") return;
+    if (step.kind === "sweep" || step.kind === "sweep-ids" || step.kind === "end-schedule" || step.kind === "pass-schedule" || step.kind === "omit") return;
     // No simulated group has `abandonAfterMs`.
     if (step.kind === "unused" || step.kind === "abandon") return;
     // The steps about AMQP consumers change no job.
