@@ -102,6 +102,8 @@ export type { Secret, SecurityOptions, TlsOptions } from "./options/security-opt
 export type { SendAllOptions, SendAllResult } from "./produce/send-all.js";
 export type { SendJobOptions } from "./produce/send-job-options.js";
 export type { Headers, Key, SendOptions, SendResult, TombstoneOptions } from "./produce/send-options.js";
+export type { BatchHandler } from "./queue/batch-call.js";
+export type { WorkBatchesOptions } from "./queue/batch-options.js";
 export type { Job, JobHandler } from "./queue/job.js";
 export type { JobEvents } from "./queue/job-events.js";
 export type { ListJobsOptions, ListQueuesOptions, Queue } from "./queue/queue.js";

@@ -23,6 +23,8 @@ import {
 } from "./produce/send-options.js";
 import type { TopicWriter, WriteRequest } from "./produce/topic-writer.js";
 import type { TopicWriters } from "./produce/topic-writers.js";
+import type { BatchHandler } from "./queue/batch-call.js";
+import { resolveBatchOptions, type WorkBatchesOptions } from "./queue/batch-options.js";
 import type { JobHandler } from "./queue/job.js";
 import { Queue } from "./queue/queue.js";
 import type { ResultWaits } from "./queue/result-waits.js";
@@ -239,6 +241,11 @@ export class Topic<Value, Input = Value> {
   async work(group: string, handler: JobHandler<Value>, options: WorkOptions = {}): Promise<Worker> {
     const { workers, serializer } = this.#parts;
     return await workers.start(resolveWorkOptions(this.name, group, options), serializer, handler);
+  }
+
+  /** Like `work`, but calls the handler with up to `batchSize` jobs at once. Each job still has its own attempts, result and transaction. */
+  async workBatches(group: string, handler: BatchHandler<Value>, options: WorkBatchesOptions = {}): Promise<Worker> {
+    return await this.#parts.workers.startBatches(resolveBatchOptions(this.name, group, options), this.#parts.serializer, handler);
   }
 
   /**

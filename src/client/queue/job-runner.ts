@@ -3,6 +3,7 @@ import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
 import { isThenable } from "../handlers/handler.js";
 import { calendarOf } from "../shared/calendar-of.js";
+import type { BatchSlots } from "./batch-slots.js";
 import { errorText, stackText } from "./error-text.js";
 import type { HeldLease } from "./held-lease.js";
 import type { Isolation } from "./isolation.js";
@@ -15,6 +16,7 @@ export interface JobRunnerParts {
   readonly isolation: Isolation;
   readonly concurrency: number;
   readonly timeoutMs: number;
+  readonly batches: BatchSlots | undefined;
   readonly run: (job: Job<unknown>) => unknown;
   readonly report: (lease: HeldLease, position: number, result: JobResult) => void;
 }
@@ -49,7 +51,7 @@ export class JobRunner {
 
   /** The jobs that wait or run. Infinity while the worker must get no further ones. */
   get held(): number {
-    return this.#parts.isolation.isReserved ? Number.POSITIVE_INFINITY : this.#buffered + this.#running;
+    return this.#parts.isolation.isReserved ? Number.POSITIVE_INFINITY : this.#buffered + (this.#parts.batches?.occupied ?? this.#running);
   }
 
   /** The jobs that wait. */
@@ -85,7 +87,7 @@ export class JobRunner {
 
   /** Returns the jobs that have waited too long, unless they all begin soon anyway. The brokers keep a history of each returned job until it runs again. */
   releaseOverdue(nowMs: number, startsPerMs: number): void {
-    if (this.#buffered <= startsPerMs * WAIT_MS_MAX) return;
+    if (this.#buffered <= startsPerMs * WAIT_MS_MAX || this.#parts.batches?.hasFreeSlot === true) return;
     this.releaseBuffered(
       (lease) => !lease.isAlone && nowMs - lease.receivedMs >= WAIT_MS_MAX && lease.source.freshness(lease.receivedMs, nowMs) !== "unconfirmed",
     );
@@ -102,7 +104,7 @@ export class JobRunner {
   /** Starts as many jobs as may run. */
   start(): void {
     if (this.#isStarting) return;
-    const { clock, concurrency, isolation } = this.#parts;
+    const { clock, concurrency, isolation, batches } = this.#parts;
     this.#isStarting = true;
     for (let lease = this.#next(); lease !== undefined && this.#running < concurrency; lease = this.#next()) {
       const nowMs = clock.monotonicMs();
@@ -115,14 +117,26 @@ export class JobRunner {
       if (freshness === "unconfirmed") break;
       // After a pause of this process, the lease may have ended, and the next job of the same key may have run elsewhere.
       if (!lease.source.isConfirmed(nowMs) || (lease.isAlone && !isolation.mayBegin)) break;
-      if (nowMs - this.#beginSlice(nowMs) > SLICE_MS) break;
+      if (batches?.isOpen !== true && this.#mustPause(lease, nowMs)) break;
       if (lease.isAlone) isolation.begin();
       this.#buffered -= 1;
       this.#running += 1;
       this.#counts.started += 1;
-      this.#run(lease, lease.begin());
+      if (batches === undefined) this.#run(lease, lease.begin());
+      else this.#runInBatch(batches, lease, lease.begin());
     }
+    batches?.seal();
     this.#isStarting = false;
+  }
+
+  #mustPause({ isAlone }: HeldLease, nowMs: number): boolean {
+    return this.#parts.batches?.mayOpen(this.#buffered, isAlone, this.#restart) === false || nowMs - this.#beginSlice(nowMs) > SLICE_MS;
+  }
+
+  readonly #restart = (): void => this.start();
+
+  #runInBatch(batches: BatchSlots, lease: HeldLease, job: Job<unknown>): void {
+    batches.begin(job, () => this.#run(lease, job));
   }
 
   #releaseFirst(lease: HeldLease, result = RELEASE): void {
@@ -182,6 +196,7 @@ export class JobRunner {
     if (!job.isRunning) return;
     this.#running -= 1;
     this.#counts.ended += 1;
+    this.#parts.batches?.ended(job);
     if (lease.isAlone) this.#parts.isolation.end(lease);
     this.#parts.report(lease, job.position, isDiscarded(job) && result !== job.chosen ? { ...result, discards: true } : result);
     this.start();

@@ -27,6 +27,7 @@ export interface WorkerTick {
  */
 export class JobWindow {
   readonly #concurrency: number;
+  readonly #unstartedMin: number;
   #ticksAhead = 1;
   #ahead = 0;
   #jobBytes = 0;
@@ -35,14 +36,15 @@ export class JobWindow {
   /** The jobs that ended in the previous tick. */
   #endedBefore = 0;
 
-  constructor(concurrency: number) {
+  constructor(concurrency: number, batchSize = 1) {
+    this.#unstartedMin = Math.max(UNSTARTED_MIN, batchSize);
     this.#concurrency = concurrency;
   }
 
   /** Returns the number of further jobs that the worker wants. `held` are those that are buffered or run. */
   room(held: number, buffered: number): number {
     // Free slots do not help if the event loop cannot keep up.
-    const unstartedMax = Math.max(UNSTARTED_MIN, Math.floor(this.#startsPerTick * (1 + this.#ticksAhead)));
+    const unstartedMax = Math.max(this.#unstartedMin, Math.floor(this.#startsPerTick * (1 + this.#ticksAhead)));
     return Math.min(this.#concurrency + this.#ahead - held, unstartedMax - buffered);
   }
 

@@ -116,8 +116,10 @@ export interface ResolvedWorkOptions {
 }
 
 const TIMER_MS_MAX = 2 ** 31 - 1;
+/** @internal */
+export const CONCURRENCY_MAX = 100_000;
 const NUMBERS = {
-  concurrency: { value: 1, min: 1, max: 100_000 },
+  concurrency: { value: 1, min: 1, max: CONCURRENCY_MAX },
   leaseMs: { value: queueLimits.leaseMs, min: queueLimits.leaseMsMin, max: queueLimits.leaseMsMax },
   timeoutMs: { value: 0, min: 0, max: TIMER_MS_MAX },
   blockedMsMax: { value: 300_000, min: 0, max: TIMER_MS_MAX },
@@ -136,8 +138,9 @@ export const QUEUE_NAMES = [
   "filter",
   "keepFinished",
 ];
-const WORK_NAMES = [...QUEUE_NAMES, ...Object.keys(NUMBERS), "from", "transactional", "clientId", "signal"];
 const KEEP_FINISHED = { ms: "keepFinishedMs", bytes: "keepFinishedBytes" } as const;
+/** @internal */
+export const WORK_NAMES = [...QUEUE_NAMES, ...Object.keys(NUMBERS), "from", "transactional", "clientId", "signal"];
 const RETRIES = { attempts: "failuresMax", delayMsMin: "retryDelayMsMin", delayMsMax: "retryDelayMsMax", lostLeases: "lostLeasesMax" } as const;
 const LIMITS = { concurrency: "concurrencyMax", rate: "rateMax", ratePeriodMs: "ratePeriodMs" } as const;
 const TENANT_LIMITS = { concurrency: "tenantConcurrencyMax", rate: "tenantRateMax", ratePeriodMs: "tenantRatePeriodMs" } as const;

@@ -12,6 +12,7 @@ import { calendarOf } from "../shared/calendar-of.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import type { Serializer } from "../shared/serializers.js";
 import type { Committer } from "../transaction/committer.js";
+import type { BatchSlots } from "./batch-slots.js";
 import { HeldJobs } from "./held-jobs.js";
 import type { HeldLease } from "./held-lease.js";
 import type { Isolation } from "./isolation.js";
@@ -37,6 +38,7 @@ export interface WorkerParts {
   readonly queueId: number;
   readonly serializer: Serializer<unknown>;
   readonly run: (job: Job<unknown>) => unknown;
+  readonly batches?: BatchSlots | undefined;
   readonly onEnd: () => void;
 }
 
@@ -70,11 +72,11 @@ export class Worker implements AsyncDisposable {
   /** @internal */
   constructor(options: ResolvedWorkOptions, parts: WorkerParts) {
     const { topic, concurrency, timeoutMs, leaseMs, clientId, signal } = options;
-    const { ports, metadata, id, queueId, serializer, run, isolation } = parts;
+    const { ports, metadata, id, queueId, serializer, run, isolation, batches } = parts;
     this.id = id;
     this.#options = options;
     this.#parts = parts;
-    this.#window = new JobWindow(concurrency);
+    this.#window = new JobWindow(concurrency, batches?.size);
     this.done = new Promise((resolve, reject) => {
       this.#settleDone = (error) => (error === undefined ? resolve() : reject(error));
     });
@@ -103,7 +105,7 @@ export class Worker implements AsyncDisposable {
       onFailure: (error) => this.#leaveWith(error),
     });
     const report = (lease: HeldLease, position: number, result: JobResult): void => this.#report(lease, position, result);
-    this.#runner = new JobRunner({ clock: ports.clock, isolation, concurrency, timeoutMs, run, report });
+    this.#runner = new JobRunner({ clock: ports.clock, isolation, concurrency, timeoutMs, batches, run, report });
     this.#held = new HeldJobs({
       clock: ports.clock,
       topic,
@@ -128,7 +130,7 @@ export class Worker implements AsyncDisposable {
     this.#follow(0);
   }
 
-  /** The number of handler calls that have not ended. */
+  /** The number of jobs whose handler has not ended. */
   get running(): number {
     return this.#runner.running;
   }

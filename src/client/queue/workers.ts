@@ -9,6 +9,9 @@ import type { Serializer } from "../shared/serializers.js";
 import type { Tracing } from "../tracing/tracing.js";
 import { checkTransactionsEnabled } from "../transaction/check-transactions-enabled.js";
 import type { TransactionRunner } from "../transaction/transaction-runner.js";
+import type { BatchHandler } from "./batch-call.js";
+import type { BatchShape } from "./batch-options.js";
+import { BatchSlots } from "./batch-slots.js";
 import { configureQueue } from "./configure-queue.js";
 import { Isolation } from "./isolation.js";
 import type { Job, JobHandler } from "./job.js";
@@ -25,6 +28,10 @@ export interface WorkersParts extends Pick<WorkerParts, "options" | "ports" | "m
 
 /** The member host learns this often that the event loop runs. It is less than a third of the shortest lease. */
 const ALIVE_MS = 100;
+
+function checkHandler(handler: unknown): void {
+  if (typeof handler !== "function") throw new QuireError("INVALID_SETTING", `the handler must be a function, not ${typeof handler}`);
+}
 
 /** Starts the workers of one client, runs their common timer, and closes them together with the client. */
 export class Workers {
@@ -44,8 +51,8 @@ export class Workers {
   }
 
   /** Creates or configures the group, and starts a worker. */
-  async start<Value>(options: ResolvedWorkOptions, serializer: Serializer<Value>, handler: JobHandler<Value>): Promise<Worker> {
-    if (typeof handler !== "function") throw new QuireError("INVALID_SETTING", `the handler must be a function, not ${typeof handler}`);
+  async start<Value>(options: ResolvedWorkOptions, serializer: Serializer<Value>, handler: JobHandler<Value>, batches?: BatchSlots): Promise<Worker> {
+    checkHandler(handler);
     const { topic, group, settings, fromLatest, leaseMs, blockedMsMax, signal } = options;
     const { metadata, ports, members, tracing, closing } = this.#parts;
     const limits = { timeoutMs: this.#parts.options.adminTimeoutMs, ...(signal && { signal }) };
@@ -77,7 +84,9 @@ export class Workers {
       queueId,
       serializer: serializer as Serializer<unknown>,
       run: (job) => (tracing.isActive ? tracing.job({ group, memberId: id }, job, () => call(job)) : call(job)),
+      batches,
       onEnd: () => {
+        batches?.endWait();
         renewal.stop();
         this.#remove(worker);
       },
@@ -85,6 +94,21 @@ export class Workers {
     this.#workers.add(worker);
     this.#timer ??= this.#startTimer();
     return worker;
+  }
+
+  /** Like `start`. Each job still passes the schema, its span and its transaction on its own, and then joins the call of `handler`. */
+  startBatches<Value>(
+    options: ResolvedWorkOptions & { readonly batch: BatchShape },
+    serializer: Serializer<Value>,
+    handler: BatchHandler<Value>,
+  ): Promise<Worker> {
+    checkHandler(handler);
+    const { ports, tracing, transactions } = this.#parts;
+    const guarded = (options.isTransactional ? transactions.guard(handler, () => undefined) : handler) as BatchHandler<unknown>;
+    const traced: BatchHandler<unknown> = (values, jobs) =>
+      tracing.isActive ? tracing.batch(options, jobs, () => guarded(values, jobs)) : guarded(values, jobs);
+    const batches = new BatchSlots(options.batch, ports.clock, traced);
+    return this.start(options, serializer, batches.arrive as JobHandler<Value>, batches);
   }
 
   /** Lets no further worker start, and returns the open ones. */

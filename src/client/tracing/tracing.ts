@@ -119,6 +119,20 @@ export class Tracing {
     return this.#process(worker, job, { attempt: job.attempt, signal }, run);
   }
 
+  /** Calls `run`, the handler of a batch, within a span. The span begins a trace, with links to the traces of the jobs. */
+  batch({ topic, group }: { readonly topic: string; readonly group: string }, jobs: readonly ReceivedRecord<unknown>[], run: () => unknown): Promise<unknown> {
+    const telemetry = this.#telemetry;
+    const attributes = {
+      ...this.#attributes("process", topic, undefined),
+      "messaging.consumer.group.name": group,
+      "messaging.batch.message_count": jobs.length,
+    };
+    const links = jobs.flatMap(({ headers }) => telemetry.linksTo(telemetry.fromHeaders(headers)));
+    const span = telemetry.startSpan(`process ${topic}`, { kind: CONSUMER, attributes, links }, telemetry.fromHeaders([]));
+    const returned = telemetry.within(span.context, async () => await run());
+    return ended(span, returned, () => ({}));
+  }
+
   /**
    * Calls `send`, which sends a failed record to another topic. Its span becomes a child of the span in which the handler failed last. `replaced` are the names
    * of the headers that belong to the earlier context.

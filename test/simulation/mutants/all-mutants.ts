@@ -1,4 +1,5 @@
 import { amqpMutants } from "./amqp-mutants.js";
+import { batchMutants } from "./batch-mutants.js";
 import { brokerMutants } from "./broker-mutants.js";
 import { clientMutants } from "./client-mutants.js";
 import { clusterMutants } from "./cluster-mutants.js";
@@ -41,6 +42,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...queueMutants,
   ...jobIdMutants,
   ...scheduleMutants,
+  ...batchMutants,
   ...workMutants,
   ...resultMutants,
   ...flowMutants,

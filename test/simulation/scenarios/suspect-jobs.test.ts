@@ -39,6 +39,20 @@ test("a suspect runs while no other client of its process has a job, and the oth
     assert.deepEqual(company, new Array(9).fill(0));
   }));
 
+test("a suspect is a batch of its own, which does not wait for more jobs", () =>
+  Scenario.run(async (scenario, client) => {
+    await addSuspects(scenario, client, 2);
+    await client.topic.sendAll(numbers(20));
+    const batches: number[][] = [];
+    const worker = await client.topic.workBatches(GROUP, (values) => batches.push(values), { batchSize: 10, batchWaitMs: 60_000 });
+    await client.queue.resume();
+    await scenario.until(() => worker.results.accepted === 22, 20 * SECOND_MS);
+    assert.deepEqual(
+      batches.filter((values) => values.includes(SUSPECT)),
+      [[SUSPECT], [SUSPECT]],
+    );
+  }));
+
 test("a suspect does not idle a worker with a long job, and runs when that job has ended", () =>
   Scenario.run(async (scenario, client) => {
     const { topic, queue } = client;

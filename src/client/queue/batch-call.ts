@@ -1,0 +1,104 @@
+import { QuireError } from "../../base/errors.js";
+import { isThenable } from "../handlers/handler.js";
+import type { Job } from "./job.js";
+
+/**
+ * Runs a batch of jobs. They are done when the handler returns or its promise is fulfilled, and have failed if it throws. A returned array with one element for
+ * each job has their results. An element that is an `Error`, or a promise that rejects, fails only its own job.
+ */
+export type BatchHandler<Value> = (values: Value[], jobs: Job<Value>[]) => unknown;
+
+interface Member {
+  readonly value: unknown;
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (thrown: unknown) => void;
+}
+
+/** One call of a batch handler. It is made when each of its jobs has either passed the schema or ended. @internal */
+export class BatchCall {
+  readonly #handler: BatchHandler<unknown>;
+  /** The jobs that have not ended, in the order of their starts. A job has no member until it arrives. */
+  readonly #jobs = new Map<Job<unknown>, Member | undefined>();
+  /** The jobs that have not arrived, and one more until `seal`. */
+  #awaited = 1;
+
+  constructor(handler: BatchHandler<unknown>) {
+    this.#handler = handler;
+  }
+
+  get size(): number {
+    return this.#jobs.size;
+  }
+
+  add(job: Job<unknown>): void {
+    this.#jobs.set(job, undefined);
+    this.#awaited += 1;
+  }
+
+  /** Notes that no further job is added. */
+  seal(): void {
+    if (--this.#awaited === 0) void this.#call();
+  }
+
+  /** Resolves with the result of a job that has passed the schema. */
+  arrive(value: unknown, job: Job<unknown>): Promise<unknown> {
+    job.isBeingValidated = true;
+    return new Promise((resolve, reject) => {
+      this.#jobs.set(job, { value, resolve, reject });
+      this.#countDown();
+    });
+  }
+
+  ended(job: Job<unknown>): void {
+    const member = this.#jobs.get(job);
+    this.#jobs.delete(job);
+    if (member === undefined) this.#countDown();
+    else if (job.isBeingValidated) member.reject(job.abortedBy);
+  }
+
+  /** The call is deferred, because a closing worker may be about to end the other jobs. */
+  #countDown(): void {
+    if (--this.#awaited === 0) void Promise.resolve().then(() => this.#call());
+  }
+
+  async #call(): Promise<void> {
+    const jobs: Job<unknown>[] = [];
+    const members: Member[] = [];
+    for (const [job, member] of this.#jobs as Map<Job<unknown>, Member>) {
+      // Reading the signal makes the job count as interrupted, not as failed.
+      if (job.abortedBy !== undefined) member.reject(job.signal.reason);
+      else {
+        job.isBeingValidated = false;
+        jobs.push(job);
+        members.push(member);
+      }
+    }
+    if (jobs.length === 0) return;
+    try {
+      const values = members.map(({ value }) => value);
+      const outcomes = await outcomesOf(await this.#handler(values, jobs), members.length);
+      members.forEach((member, at) => settle(member, outcomes[at]));
+    } catch (thrown) {
+      for (const { reject } of members) reject(thrown);
+    }
+  }
+}
+
+/** In Jest, the errors of Node's own modules are no instances of `Error`. */
+const isError = (value: unknown): boolean => value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
+
+function settle({ resolve, reject }: Member, outcome: unknown): void {
+  if (isThenable(outcome)) outcome.then((result) => (isError(result) ? reject(result) : resolve(result)), reject);
+  else if (isError(outcome)) reject(outcome);
+  else resolve(outcome);
+}
+
+/** An array of another length is usually returned by accident, such as the rows of an insert. It is ignored unless that would hide a failure. */
+async function outcomesOf(returned: unknown, jobs: number): Promise<readonly unknown[]> {
+  if (!Array.isArray(returned)) return [];
+  if (returned.length === jobs) return returned;
+  const failure = (await Promise.all(returned)).find(isError);
+  if (failure === undefined) return [];
+  const problem = `the handler returned ${returned.length} elements for ${jobs} jobs, among them an error; return one element for each job`;
+  throw new QuireError("INVALID_SETTING", problem, { cause: failure });
+}

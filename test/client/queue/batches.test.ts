@@ -1,0 +1,105 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { trace } from "@opentelemetry/api";
+import type { Job, StandardSchema } from "../../../src/client/index.js";
+import { clusterWithTopic, Inbox } from "../../testing/support.js";
+import { recordSpans } from "../tracing/harness.js";
+
+const ONCE = { retries: { attempts: 1 }, batchWaitMs: 60_000 };
+
+async function setUp(t: TestContext, values: number[]) {
+  const { cluster, quire, topic } = await clusterWithTopic(t, { brokers: 1 });
+  await topic.sendAll(values);
+  const queue = topic.queue("run");
+  const errors = async (): Promise<string[]> => (await queue.jobs("dead")).map(({ offset, error }) => `${offset} ${error?.split("\n")[0]}`);
+  return { clock: cluster.clock, quire, topic, queue, errors };
+}
+
+const schemaOf = (isValid: (value: unknown) => Promise<boolean>): StandardSchema<number, number> => ({
+  "~standard": {
+    version: 1,
+    validate: async (value) => ((await isValid(value)) ? { value: value as number } : { issues: [{ message: "unfit" }] }),
+  },
+});
+
+test("each job of a batch has its own outcome", async (t) => {
+  const { clock, topic, queue, errors } = await setUp(t, [0, 1, 2, 3, 4, 5]);
+  const handler = (_: number[], jobs: Job<number>[]) => [
+    "zero",
+    new Error("one"),
+    Promise.reject(new Error("two")),
+    jobs[3]?.deadLetter("three"),
+    jobs[4]?.retryAfter(3_600_000),
+    Promise.resolve("five"),
+  ];
+  await topic.workBatches("run", handler, { ...ONCE, batchSize: 6 });
+  await clock.advance("1 second");
+  const { retrying, totals } = await queue.describe();
+  assert.deepEqual([totals.done, retrying, await errors()], [2, 1, ["1 one", "2 two", "3 three"]]);
+});
+
+test("a throw, a timeout and an error that belongs to no job each fail the whole batch, and other return values do not", async (t) => {
+  const { clock, topic, queue, errors } = await setUp(t, [0, 0, 1, 1, 2, 2, 3, 3]);
+  const endings = [() => assert.fail("thrown"), () => new Promise(() => {}), () => [new Error("whose?")], () => ["a row"]];
+  await topic.workBatches("run", ([value = 0]) => endings[value]?.(), { ...ONCE, batchSize: 2, timeoutMs: 5_000 });
+  await clock.advance("10 seconds");
+  assert.match(`${(await errors()).join("\n")}\n`, /^(.*thrown\n){2}(.*within 5000 ms.*\n){2}(.*1 elements for 2 jobs.*\n){2}$/);
+  assert.equal((await queue.describe()).totals.done, 2);
+});
+
+test("jobs that wait for their batch have not begun: they do not time out, can be cancelled, and are returned without an attempt", async (t) => {
+  const { clock, topic, queue } = await setUp(t, [1]);
+  const batches: string[][] = [];
+  const start = () =>
+    topic.workBatches("run", (_, jobs) => batches.push(jobs.map(({ value, attempt }) => `${value}/${attempt}`)), { ...ONCE, timeoutMs: 1_000 });
+  const first = await start();
+  await clock.advance("30 seconds");
+  await first.close();
+  await start();
+  const unwanted = await topic.send(2);
+  await clock.advance("30 seconds");
+  await queue.cancel(unwanted);
+  await topic.send(3);
+  assert.deepEqual(batches, []);
+  await clock.advance("31 seconds");
+  assert.deepEqual(batches, [["1/1", "3/1"]]);
+});
+
+test("a batch has the jobs that pass a slow schema and are still wanted, in their order", async (t) => {
+  const { clock, quire, topic, queue, errors } = await setUp(t, [0, 1, 2, 3]);
+  const [gate, batches] = [new Inbox<true>(), new Inbox<number[]>()];
+  const schema = schemaOf(async (value) => (value === 0 ? (await gate.first(1)).length > 0 : value !== 1));
+  await quire.topic(topic.name, { schema }).workBatches("run", (values) => batches.add(values), { ...ONCE, batchSize: 4 });
+  await clock.advance("1 second");
+  await queue.cancel({ partition: 0, offset: 2 });
+  await clock.advance("1 second");
+  gate.add(true);
+  assert.deepEqual(await batches.first(1), [[0, 3]]);
+  assert.match((await errors()).join("\n"), /^1 .*unfit.*$/);
+});
+
+test("closing waits for a running batch, whose span has a link for each job", async (t) => {
+  const spans = recordSpans(t);
+  const { clock, topic } = await setUp(t, [1, 2]);
+  const [gate, active] = [new Inbox<true>(), new Inbox<unknown>()];
+  const handler = async (): Promise<void> => {
+    active.add(trace.getActiveSpan());
+    await gate.first(1);
+  };
+  const worker = await topic.workBatches("run", handler, { ...ONCE, batchSize: 2 });
+  const [span] = await active.first(1);
+  const closed = worker.close();
+  await clock.advance("1 second");
+  gate.add(true);
+  await closed;
+  const [batch, ...jobs] = spans.named("process numbers");
+  assert.deepEqual([worker.results.accepted, batch === span, batch?.links.length, jobs.length], [2, true, 2, 2]);
+});
+
+test("wrong options are refused with their limits", async (t) => {
+  const { topic } = await setUp(t, []);
+  const start = (options: object) => topic.workBatches("run", () => {}, options);
+  await assert.rejects(start({ batchSize: 0 }), /batchSize is 0; use a whole number from 1 to 10000/);
+  await assert.rejects(start({ batchSize: 10_000, concurrency: 11 }), /110000 jobs; the limit is 100000/);
+  await assert.rejects(start({ size: 5 }), /workBatches has no option "size"/);
+});
