@@ -38,7 +38,7 @@ export function descriptionField(value: string, field: string): string {
 }
 
 /** @param field the path of the message */
-export function resultFields(result: Omit<JobResult, "token" | "result"> & Partial<JobResult>, field: string): Omit<Settlement, keyof LeasedOffsets> {
+export function resultFields(result: Omit<JobResult, "token" | "result" | "stack"> & Partial<JobResult>, field: string): Omit<Settlement, keyof LeasedOffsets> {
   const { error, progress } = result;
   const outcome = OUTCOMES[result.outcome] ?? refuseField(`${field}.outcome`, `is ${result.outcome}`, `use a value from 0 to ${OUTCOMES.length - 1}`);
   if (progress !== undefined && !(progress >= 0 && progress <= 1)) refuseField(`${field}.progress`, `is ${progress}`, "it must be from 0 to 1");

@@ -38,6 +38,8 @@ export function toAskQueues(request: PeerRequest, lookup: Lookup): Permission[] 
       return request.groups.filter((id) => lookup.queues.view.group(id) !== undefined).flatMap((id) => onQueue("describe", queueOf(lookup, id)));
     case "flows":
       return request.request.kind === "view" || request.request.kind === "children" ? [onTopic("read", request.request.topic)] : BROKERS_ONLY;
+    case "wait":
+      return toListJobs(queueOf(lookup, request.group));
     case "peek":
     case "take":
       return onQueue("read", queueOf(lookup, request.group));
@@ -69,7 +71,8 @@ const OPERATION_OF = { begin: "describe", settle: "read", cancel: "alter", resch
 function toAskPartition({ kind, group }: PartitionRequest, lookup: Lookup): Permission[] {
   if (kind === "join" || kind === "leave" || kind === "count" || kind === "get" || kind === "purge") return BROKERS_ONLY;
   const queue = queueOf(lookup, group);
-  return kind === "list" ? toListJobs(queue) : onQueue(OPERATION_OF[kind], queue);
+  const showsJobs = kind === "list" || kind === "find" || kind === "inspect" || kind === "newest" || kind === "describe";
+  return showsJobs ? toListJobs(queue) : onQueue(OPERATION_OF[kind], queue);
 }
 
 export function toAskTransactions(request: TransactionPeerRequest, lookup: Lookup): Permission[] {
