@@ -69,6 +69,17 @@ test("readers wait for an open transaction, which is listed, and get its records
   assert.deepEqual([await reading, await read("waiting-b")], [[1, 2, 4], [3]]);
 });
 
+test("Transact reports a duplicate job id through every broker, but not that of an aborted transaction", async () => {
+  await create("ids");
+  const records = [{ value: Buffer.from("1"), job: { jobId: "a" } }];
+  const aborted = await begin();
+  await aborted.write("ids", records);
+  await aborted.end(false);
+  const { offset, duplicateOf } = await quire.topic("ids").send(1, { jobId: "a" });
+  assert.equal(duplicateOf, undefined);
+  for (const _ of brokers) assert.equal((await ask("TransactionService.Transact", { topics: [{ topic: "ids", records }] })).records[0].duplicateOf, offset);
+});
+
 test("aborted records reach no reader, consumer or worker, and count in no lag", async () => {
   await create("aborted");
   const topic = quire.topic<number>("aborted");

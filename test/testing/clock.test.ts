@@ -26,6 +26,22 @@ for (const brokers of [1, 3]) {
   });
 }
 
+test("debounced and rescheduled jobs of a limited tenant run exactly at their last time, and a blocked job cannot be promoted", async (t) => {
+  const { cluster, topic, quire } = await clusterWithTopic(t);
+  const queue = topic.queue("workers");
+  const startMs = cluster.clock.now();
+  const runs: string[] = [];
+  await queue.create({ order: "key", tenantLimits: { concurrency: 1 } });
+  for (const value of [1, 2]) await topic.send(value, { key: "k", jobId: "a", debounceMs: MINUTE_MS });
+  const sent = await topic.send(3, { key: "k" });
+  for (const delayMs of [10, 2 * DAY_MS, DAY_MS]) assert.equal(await queue.reschedule(sent, { delayMs }), true);
+  await quire.sendFlow({ topic, group: "workers", value: 5, jobId: "parent", children: [{ topic, group: "workers", value: 4, delayMs: 3 * DAY_MS }] });
+  await topic.work("workers", (value) => void runs.push(`${value} at ${cluster.clock.now() - startMs}`));
+  assert.equal(await queue.promote("parent"), false);
+  await cluster.clock.advance(2 * DAY_MS);
+  assert.deepEqual(runs, [`2 at ${MINUTE_MS}`, `3 at ${DAY_MS}`]);
+});
+
 test("one advance runs a chain of retries, of a worker and of a consumer", async (t) => {
   const { cluster, topic } = await clusterWithTopic(t);
   const attempts = { worker: 0, consumer: 0 };

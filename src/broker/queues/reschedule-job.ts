@@ -21,7 +21,7 @@ export async function rescheduleJob(dispatcher: Dispatcher, request: PartitionRe
   const at = batch.positionOf(offset);
   const job = batch.job(at);
   const history = state.tried.get(offset);
-  if (job?.isDuplicate === true) return false;
+  if (job?.isDuplicate === true || partition.state.flows?.blocked.has(offset) === true) return false;
   if (unfit.has(offset)) throw notReady(dispatcher, offset, "is being changed");
   // A filter leaves jobs with a history alone.
   if (history === undefined && !filter.hasPassed(offset)) throw notReady(dispatcher, offset, "has not passed the filter yet");
