@@ -140,6 +140,7 @@ test("the help of the program and of each group of commands lists all their comm
     "consume",
     "group",
     "queue",
+    "flow",
     "schedule",
     "schema",
     "transaction",

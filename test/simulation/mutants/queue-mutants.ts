@@ -5,6 +5,8 @@ const mutant = mutantsOf("queues");
 const STATE = "broker/queues/state/queue-state.js";
 const STEPS = "broker/queues/state/group-steps.js";
 const DISPATCHER = "broker/queues/dispatch/dispatcher.js";
+const DRAFTER = "broker/queues/dispatch/job-drafter.js";
+const RESTORE = "broker/queues/dispatch/restore-lanes.js";
 const LEASES = "broker/queues/dispatch/group-leases.js";
 const WATCH = "broker/queues/dispatch/lease-watch.js";
 const FINDER = "broker/queues/dispatch/job-finder.js";
@@ -99,9 +101,9 @@ const inOrder: readonly Mutant[] = [
     "const waits = isStrict(group.info.settings);",
     "const waits = group.info.settings.strict;",
   ]),
-  mutant("a new leader forgets the keys of running jobs", [DISPATCHER, "jobs.keys?.forEach(", "[].forEach("]),
-  mutant("a new leader forgets the keys of jobs that wait for a retry", [DISPATCHER, "lanes.keys.hold(job.key, offset);", ";"]),
-  mutant("a new leader forgets the keys that dead letters hold", [DISPATCHER, "lanes.keys.hold(heldKey, offset);", ";"]),
+  mutant("a new leader forgets the keys of running jobs", [RESTORE, "jobs.keys?.forEach(", "[].forEach("]),
+  mutant("a new leader forgets the keys of jobs that wait for a retry", [RESTORE, "lanes.keys.hold(job.key, offset);", ";"]),
+  mutant("a new leader forgets the keys that dead letters hold", [RESTORE, "lanes.keys.hold(heldKey, offset);", ";"]),
   mutant("a job whose key is not read yet passes the holders of its hash", [
     "broker/queues/dispatch/key-order.js",
     "isHeld(bucket) && (fingerprint === UNKNOWN || hasUnknownHolder(bucket))",
@@ -122,8 +124,8 @@ const inOrder: readonly Mutant[] = [
 const inTime: readonly Mutant[] = [
   mutant(
     "a new leader forgets when retries are due",
-    [DISPATCHER, "holdsKey ? 0 : key, dueMs);", "holdsKey ? 0 : key, 0);"],
-    [DISPATCHER, "job.dueMs > nowMs", "false"],
+    [RESTORE, "holdsKey ? 0 : key, dueMs);", "holdsKey ? 0 : key, 0);"],
+    [DRAFTER, "job.dueMs > nowMs", "false"],
   ),
   mutant("a snapshot does not contain the delays", [STATE, "this.marks.read(reader);", "new Marks().read(reader);"]),
   mutant("jobs are due by the leader's own clock", ["broker/queues/local-queues.js", "nowMs: () => queueTime(options)", "nowMs: () => options.clock.wallMs()"]),

@@ -2,7 +2,6 @@ import { queueLimits } from "../../../base/limits.js";
 import { type PrioritySet, PriorityShare, STRICT_PRIORITIES } from "../../../base/queues/priority-share.js";
 import { readableOffset } from "../../readable-range.js";
 import { Consumers } from "../consumers/consumers.js";
-import type { FlowState } from "../flows/flow-state.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import { MessageLimits } from "../message-limits/message-limits.js";
 import type { Taker } from "../queues-port.js";
@@ -19,6 +18,7 @@ import { DueTimer } from "./due-timer.js";
 import { expiresByItself } from "./expires-by-itself.js";
 import { GroupLeases, type GroupLeasesParts } from "./group-leases.js";
 import { JobCounter } from "./job-counter.js";
+import { JobDrafter } from "./job-drafter.js";
 import { JobEvents } from "./job-events.js";
 import { JobFilter } from "./job-filter.js";
 import { JobFinder } from "./job-finder.js";
@@ -27,7 +27,7 @@ import { JobLoader } from "./job-loader.js";
 import { EMPTY } from "./job-slots.js";
 import { KeyReader } from "./key-reader.js";
 import type { LeaseDraft } from "./lease-draft.js";
-import { isSuspect } from "./retry-rules.js";
+import { addTried, restoreLanes } from "./restore-lanes.js";
 import { UnfitJobs } from "./unfit-jobs.js";
 
 export interface DispatcherOwner extends DispatcherGroup {
@@ -76,7 +76,7 @@ export class Dispatcher implements GroupObserver {
   #lookUntilMs: number;
   readonly #timer: DueTimer;
   readonly #wakeWhenDue = (): void => this.wake();
-  #flows: FlowState | undefined;
+  readonly #drafter: JobDrafter;
   #isWoken = false;
   #hasFoundAll = false;
   #isClosed = false;
@@ -93,6 +93,7 @@ export class Dispatcher implements GroupObserver {
     this.#events = new JobEvents(partition, this.#loader.excerpts, group.watchers, this.filter);
     this.#unfit = new UnfitJobs(partition, group, state, () => this.wake());
     this.#keyReader = new KeyReader({ partition, state, loader: this.#loader, unfit: this.#unfit, wake: () => this.wake() });
+    this.#drafter = new JobDrafter(this, this.#loader, this.#keyReader);
     this.leases = new GroupLeases({
       partition,
       group,
@@ -175,7 +176,7 @@ export class Dispatcher implements GroupObserver {
     this.#isWoken = false;
     if (this.#isClosed) return;
     this.#hasFoundAll = false;
-    this.#flows = this.partition.state.flows;
+    this.#drafter.flows = this.partition.state.flows;
     this.results.update();
     this.consumers?.advanced();
     if (this.filter.update()) this.#queue = undefined;
@@ -227,7 +228,7 @@ export class Dispatcher implements GroupObserver {
       if (this.consumers !== undefined && this.#mayOvertake) break;
       const slot = lanes.take(priority, this.state.isFull);
       if (slot === EMPTY) break;
-      const outcome = this.#consider(draft, lanes, slot, nowMs);
+      const outcome = this.#drafter.consider(draft, lanes, slot, nowMs);
       if (outcome === "added") lanes.begin(slot);
       else if (outcome === "dropped") {
         lanes.drop(slot);
@@ -372,64 +373,8 @@ export class Dispatcher implements GroupObserver {
   #build(): { readonly lanes: JobLanes; readonly finder: JobFinder } {
     const { state } = this;
     const lanes = this.tenants.gate?.build() ?? new JobLanes(state.amqp === undefined ? "fair" : "fifo");
-    if (state.isOrdered) for (const { jobs } of state.leases.values()) jobs.keys?.forEach((key, at) => lanes.keys.hold(key, jobs.offsets[at] as number));
-    for (const [offset, { heldKey }] of state.dead.holding) lanes.keys.hold(heldKey, offset);
-    for (const [offset, job] of state.tried.all) if (job.holdsKey) lanes.keys.hold(job.key, offset);
-    const waiting = [...state.tried.all].filter(([offset]) => state.isWaiting(offset)).sort(([a], [b]) => a - b);
-    for (const [offset, job] of waiting) addTried(lanes, offset, job);
+    restoreLanes(lanes, state);
     this.limits?.build();
     return { lanes, finder: new JobFinder(this.partition, state, lanes, this.#unfit, this.#keyReader, this.filter, this.limits) };
   }
-
-  #consider(draft: LeaseDraft, lanes: JobLanes, slot: number, nowMs: number): "added" | "dropped" | "unread" | "alone" {
-    const { state, leases } = this;
-    const { slots } = lanes;
-    const offset = slots.offsets[slot] as number;
-    const job = state.tried.get(offset);
-    if (!state.isWaiting(offset) || leases.granting.has(offset) || this.#unfit.has(offset) || this.limits?.isLeaving(offset)) return "dropped";
-    // A dead letter that was retried must wait for its key in its new place, even if a slot from its former life is left.
-    if (job !== undefined && job.key !== 0 && !job.holdsKey && (slots.keys[slot] === 0 || !lanes.isTried(slot))) return "dropped";
-    if (job !== undefined && job.dueMs > nowMs) {
-      // Cluster time may have been set back.
-      addTried(lanes, offset, job);
-      return "dropped";
-    }
-    const inFlow = this.#flows?.jobs.get(offset);
-    // A parent that was retried or rescheduled returns when its children have passed.
-    if (inFlow !== undefined && inFlow.unmet > 0) return "dropped";
-    const batch = this.#loader.find(offset);
-    if (batch === undefined) {
-      this.#loader.load(offset, "next", lanes);
-      return "unread";
-    }
-    const at = batch.positionOf(offset);
-    if (inFlow?.link.parent != null) draft.wantsResults = true;
-    const expiresMs = job?.mayExpire === false || this.limits !== undefined ? 0 : (batch.job(at)?.expiresMs ?? 0);
-    if (this.#isUnfit(offset, batch.problem(at), expiresMs !== 0 && expiresMs <= nowMs)) return "dropped";
-    if (job !== undefined && this.consumers === undefined && isSuspect(job, this.group.info.settings)) {
-      if (draft.offsets.length > 0 || draft.hasCompany) return "alone";
-      draft.isAlone = true;
-    }
-    const priority = slots.priorities[slot] as number;
-    const attempts = job?.attempts || (this.consumers?.horizon.firstDelivery(draft, offset, priority, (batch.job(at)?.dueMs ?? 0) !== 0) ?? 0);
-    draft.add(batch, offset, priority, slots.keys[slot] as number, attempts, expiresMs);
-    if (lanes.hasTenantLimits) draft.tenants.push(lanes.tenantAt(slot));
-    leases.granting.add(offset);
-    draft.mustWait ||= this.partition.intake.mayReplace(offset);
-    this.limits?.picked(offset);
-    // The record is at hand now. The next job of the key would cost a read.
-    if (lanes.keys.lacksFingerprint(slot)) lanes.keys.identify(offset, this.#keyReader.fingerprintOf(batch, at), slots.keys[slot]);
-    return "added";
-  }
-
-  #isUnfit(offset: number, problem: string | undefined, hasExpired: boolean): boolean {
-    if (problem !== undefined) this.#unfit.unreadable(offset, problem);
-    else if (hasExpired) this.#unfit.expired(offset);
-    else return false;
-    return true;
-  }
-}
-
-function addTried(lanes: JobLanes, offset: number, { priority, key, holdsKey, dueMs }: TriedJob): void {
-  lanes.addTried(offset, priority, holdsKey ? 0 : key, dueMs);
 }

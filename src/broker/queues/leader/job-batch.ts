@@ -6,7 +6,7 @@ import { decodeJobIndex, type IndexedJob } from "../../formats/job-index.js";
 import { jobIndexOf } from "../../formats/merged-index.js";
 import type { RecordCodec, RecordLayout } from "../../formats/record-codec.js";
 import { type CarriedRecord, decodeCarriedRecords } from "../state/carried-entry.js";
-import type { CarriedPiece } from "../state/queue-state.js";
+import type { CarriedPiece } from "../state/carried-pieces.js";
 import type { Cached } from "./batch-cache.js";
 
 /** Records that are ready to be handed out. A record is found by its position, which `positionOf` returns. */

@@ -3,7 +3,6 @@ import { EntryKind } from "../../../base/records/entry-kind.js";
 import type { Frame } from "../../../base/records/frame.js";
 import { ChunkDirectory } from "../../compaction/chunk-directory.js";
 import { ByteReader, ByteWriter } from "../../formats/bytes.js";
-import { firstPosition } from "../../formats/first-position.js";
 import { decodeJobIndex } from "../../formats/job-index.js";
 import type { ModuleState, ModuleStates } from "../../partition/partition-module.js";
 import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
@@ -13,23 +12,16 @@ import { FinishedStores } from "../results/finished-stores.js";
 import { discardAbandoned } from "./abandoned-jobs.js";
 import { AmqpGroupState, type AmqpStep } from "./amqp-group-state.js";
 import { decodeCarriedRange } from "./carried-entry.js";
+import { type CarriedPiece, pieceAt, withoutRange } from "./carried-pieces.js";
 import { forEachRange, forEachRun } from "./for-each-run.js";
 import { GroupState } from "./group-state.js";
 import { type GroupObserver, GroupSteps, noResult, type StepResult } from "./group-steps.js";
 import { type IdEffect, IdEffects, type SavedIdEffects } from "./id-effects.js";
 import { JobIds } from "./job-ids.js";
 import { type Mark, Marks } from "./marks.js";
+import { omitAborted } from "./omit-aborted.js";
 import { type AbandonStep, decodeSteps, type QueueStep } from "./queue-steps.js";
 import { type ScheduledJob, ScheduledJobs } from "./scheduled-jobs.js";
-
-/** A range of offsets whose needed records are in one entry of kind `carriedRecords`. */
-export interface CarriedPiece {
-  readonly from: number;
-  readonly to: number;
-  readonly index: number;
-  /** The average size of the records in the entry. */
-  readonly recordBytes: number;
-}
 
 /**
  * With this many marks, only delayed records get one. A leader finds the priority and the expiry of other records when it reads them, so these options then
@@ -101,8 +93,7 @@ export class QueueState implements ModuleState {
   }
 
   pieceOf(offset: number): CarriedPiece | undefined {
-    const piece = this.#pieces[firstPosition(this.#pieces.length, (at) => (this.#pieces[at] as CarriedPiece).to > offset)];
-    return piece !== undefined && piece.from <= offset ? piece : undefined;
+    return pieceAt(this.#pieces, offset);
   }
 
   /** Returns the first offset at or after `offset` whose record must be kept: it is marked, or unfinished or a dead letter in some group. */
@@ -364,18 +355,13 @@ export class QueueState implements ModuleState {
         group.reopen(start, Math.min(offsets.nextGap(start), logStartOffset));
       }
       // Pieces of records that are still in the log lack what only the new group needs.
-      this.#removeRange(logStartOffset, Number.POSITIVE_INFINITY);
+      this.#pieces = withoutRange(this.#pieces, logStartOffset, Number.POSITIVE_INFINITY);
       this.#carriedTo = Math.min(this.#carriedTo, logStartOffset);
     }
-    const { offsets: aborted, wideGaps } = this.#states?.find(AbortedOffsets) ?? {};
-    // Wide gaps come first, because `omit` stores the unfinished offsets before a range, which must not include one.
-    for (const gap of wideGaps?.all ?? []) group.omit(gap.from, gap.to);
-    for (let start = aborted?.next(logStartOffset) ?? nextOffset; aborted !== undefined && start < nextOffset; start = aborted.next(aborted.nextGap(start))) {
-      group.omit(start, aborted.nextGap(start));
-    }
+    omitAborted(group, this.#states?.find(AbortedOffsets), { logStartOffset, nextOffset });
+    this.#addGroup(id, group);
     this.idEffects.begin(group);
     this.jobIds.resetLookups();
-    this.#addGroup(id, group);
     this.#newestGroup = id;
   }
 
@@ -385,17 +371,10 @@ export class QueueState implements ModuleState {
     const contained = new Set(offsets);
     for (let offset = this.nextNeeded(from); offset < to; offset = this.nextNeeded(offset + 1)) if (!contained.has(offset)) return;
     if (this.firstNeededOffset(logStartOffset) >= from) this.#carriedTo = Math.max(this.#carriedTo, to);
-    this.#removeRange(from, to);
+    this.#pieces = withoutRange(this.#pieces, from, to);
     this.#pieces.push({ from, to, index, recordBytes: Math.ceil(body.length / Math.max(1, offsets.length)) });
     this.#pieces.sort((a, b) => a.from - b.from);
     this.#dropUnneededPieces();
-  }
-
-  #removeRange(from: number, to: number): void {
-    this.#pieces = this.#pieces.flatMap((piece) => [
-      ...(piece.from < from ? [{ ...piece, to: Math.min(piece.to, from) }] : []),
-      ...(piece.to > to ? [{ ...piece, from: Math.max(piece.from, to) }] : []),
-    ]);
   }
 
   #dropUnneededPieces(): void {

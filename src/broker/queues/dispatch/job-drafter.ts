@@ -1,0 +1,75 @@
+import type { FlowState } from "../flows/flow-state.js";
+import type { Dispatcher } from "./dispatcher.js";
+import type { JobLanes } from "./job-lanes.js";
+import type { JobLoader } from "./job-loader.js";
+import type { KeyReader } from "./key-reader.js";
+import type { LeaseDraft } from "./lease-draft.js";
+import { addTried } from "./restore-lanes.js";
+import { isSuspect } from "./retry-rules.js";
+import type { UnfitJobs } from "./unfit-jobs.js";
+
+/** Adds a job from the lanes to the draft of a lease, if it may still run. */
+export class JobDrafter {
+  /** The dispatcher sets this before it finds jobs, which saves a lookup for each. */
+  flows: FlowState | undefined;
+  readonly #dispatcher: Dispatcher;
+  readonly #loader: JobLoader;
+  readonly #keyReader: KeyReader;
+  readonly #unfit: UnfitJobs;
+
+  constructor(dispatcher: Dispatcher, loader: JobLoader, keyReader: KeyReader) {
+    this.#dispatcher = dispatcher;
+    this.#loader = loader;
+    this.#keyReader = keyReader;
+    this.#unfit = dispatcher.unfit;
+  }
+
+  /** `unread` and `alone` jobs must be put back: they need their record, or a lease of their own. */
+  consider(draft: LeaseDraft, lanes: JobLanes, slot: number, nowMs: number): "added" | "dropped" | "unread" | "alone" {
+    const { state, leases, limits, consumers, group, partition } = this.#dispatcher;
+    const { slots } = lanes;
+    const offset = slots.offsets[slot] as number;
+    const job = state.tried.get(offset);
+    if (!state.isWaiting(offset) || leases.granting.has(offset) || this.#unfit.has(offset) || limits?.isLeaving(offset)) return "dropped";
+    // A dead letter that was retried must wait for its key in its new place, even if a slot from its former life is left.
+    if (job !== undefined && job.key !== 0 && !job.holdsKey && (slots.keys[slot] === 0 || !lanes.isTried(slot))) return "dropped";
+    if (job !== undefined && job.dueMs > nowMs) {
+      // Cluster time may have been set back.
+      addTried(lanes, offset, job);
+      return "dropped";
+    }
+    const inFlow = this.flows?.jobs.get(offset);
+    // A parent that was retried or rescheduled returns when its children have passed.
+    if (inFlow !== undefined && inFlow.unmet > 0) return "dropped";
+    const batch = this.#loader.find(offset);
+    if (batch === undefined) {
+      this.#loader.load(offset, "next", lanes);
+      return "unread";
+    }
+    const at = batch.positionOf(offset);
+    if (inFlow?.link.parent != null) draft.wantsResults = true;
+    const expiresMs = job?.mayExpire === false || limits !== undefined ? 0 : (batch.job(at)?.expiresMs ?? 0);
+    if (this.#isUnfit(offset, batch.problem(at), expiresMs !== 0 && expiresMs <= nowMs)) return "dropped";
+    if (job !== undefined && consumers === undefined && isSuspect(job, group.info.settings)) {
+      if (draft.offsets.length > 0 || draft.hasCompany) return "alone";
+      draft.isAlone = true;
+    }
+    const priority = slots.priorities[slot] as number;
+    const attempts = job?.attempts || (consumers?.horizon.firstDelivery(draft, offset, priority, (batch.job(at)?.dueMs ?? 0) !== 0) ?? 0);
+    draft.add(batch, offset, priority, slots.keys[slot] as number, attempts, expiresMs);
+    if (lanes.hasTenantLimits) draft.tenants.push(lanes.tenantAt(slot));
+    leases.granting.add(offset);
+    draft.mustWait ||= partition.intake.mayReplace(offset);
+    limits?.picked(offset);
+    // The record is at hand now. The next job of the key would cost a read.
+    if (lanes.keys.lacksFingerprint(slot)) lanes.keys.identify(offset, this.#keyReader.fingerprintOf(batch, at), slots.keys[slot]);
+    return "added";
+  }
+
+  #isUnfit(offset: number, problem: string | undefined, hasExpired: boolean): boolean {
+    if (problem !== undefined) this.#unfit.unreadable(offset, problem);
+    else if (hasExpired) this.#unfit.expired(offset);
+    else return false;
+    return true;
+  }
+}
