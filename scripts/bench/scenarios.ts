@@ -1,6 +1,6 @@
 /** All scenarios of `npm run bench`. Each backs a figure of the manual, or measures a property on which users rely. */
 
-import { delayedJobs, jobs } from "./loads/jobs.js";
+import { delayedJobs, flows, jobs } from "./loads/jobs.js";
 import { type JavaLoad, javaClients, javaTools, missingJava, onKafka, onQuire } from "./loads/kafka-clients.js";
 import { mqttFanOut, mqttFleet, mqttIdle, mqttPairs, mqttPublish } from "./loads/mqtt.js";
 import { compaction, grow, rollingRestart, scrape } from "./loads/operations.js";
@@ -9,7 +9,7 @@ import { startup, testClusters } from "./loads/startup.js";
 import { filteredRead, manyConnections, streams } from "./loads/streams.js";
 import { smallTransactions, transform } from "./loads/transactions.js";
 import { baseline } from "./peers/baseline.js";
-import { bullmqJobs, rabbitmqJobs } from "./peers/job-servers.js";
+import { bullmqFlows, bullmqJobs, rabbitmqJobs } from "./peers/job-servers.js";
 import type { Scenario } from "./scenario.js";
 
 const KIB = { "record-bytes": "1KiB" };
@@ -51,9 +51,14 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     "filter-in-reader": { title: "Like filter, with a reader that gets all records and chooses itself", load: filteredRead("reader") },
 
     jobs: { title: "One sender and one worker, 100 B jobs", load: jobs({}), peers: { bullmq: bullmqJobs, rabbitmq: rabbitmqJobs } },
-    "jobs-results": { title: "Like jobs, with a stored result of about 30 B for each", load: jobs({ hasResults: true }) },
-    "jobs-ordered": { title: "Like jobs, in the order of each of 10,000 keys", load: jobs({ keys: 10_000 }) },
+    "jobs-ordered": { title: "Like jobs, in the order of each of 10,000 keys", load: jobs({ keys: 10_000 }, { order: "key" }) },
+    "jobs-results": { title: "Like jobs, with a stored result of about 30 B for each", load: jobs({ hasResults: true }, { keepFinished: { ms: 3_600_000 } }) },
+    "jobs-tenants": {
+      title: "Like jobs, with at most 10 at once and 1,000 a second for each of 10,000 tenants",
+      load: jobs({ tenants: 10_000 }, { tenantLimits: { concurrency: 10, rate: 1_000 } }),
+    },
     "jobs-delayed": { title: "A million jobs that are due in random order within 50 s", load: delayedJobs },
+    flows: { title: "Flows of ten children and a parent in another topic, which reads their results", load: flows, peers: { bullmq: bullmqFlows } },
     transactions: { title: "64 concurrent transactions of three 100 B records", load: smallTransactions },
     transform: { title: "Consume, transform and produce 1 KiB records in transactions", load: transform },
 

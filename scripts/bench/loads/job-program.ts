@@ -1,6 +1,7 @@
-/** A sender or a worker of Quire, BullMQ or RabbitMQ. Each job is acknowledged on its own. */
+/** A sender or a worker of Quire, BullMQ or RabbitMQ. Each job is acknowledged on its own. A flow counts as one job. */
 import { createRequire } from "node:module";
 import { serveParent } from "../../../src/bench/workers/worker-process.js";
+import type { Job } from "../../../src/client/index.js";
 import type { Client } from "../builds.js";
 
 export interface JobPlan {
@@ -9,8 +10,9 @@ export interface JobPlan {
   /** The URL of Quire's client, or the folder in which a peer's client is installed. */
   readonly library: string;
   readonly jobBytes: number;
-  readonly hasResults?: boolean | undefined;
-  readonly keys?: number | undefined;
+  readonly keys?: number;
+  readonly tenants?: number;
+  readonly hasResults?: boolean;
 }
 
 export interface JobCalls {
@@ -34,16 +36,23 @@ interface JobClient {
 }
 
 const PEER_LIMITS = { sendsMax: 6, bulkMax: 1_000 };
+const CHILDREN = 10;
+const FLOWS_AT_ONCE = 100;
+const RESULT = { status: "sent", id: 1_234_567 };
 const RABBITMQ_QUEUES = ["a", "b", "c", "d", "e", "f"];
 
-async function quire({ addresses, library, jobBytes, keys }: JobPlan): Promise<JobClient> {
+async function quire({ addresses, library, jobBytes, keys, tenants }: JobPlan): Promise<JobClient> {
   const { connect, bytes } = (await import(library)) as Client;
   const topic = (await connect({ brokers: addresses })).topic("jobs", { serializer: bytes });
   const value = Buffer.alloc(jobBytes, "x");
   let number = 0;
+  const options = {
+    ...(keys !== undefined && { key: () => `key-${number++ % keys}` }),
+    ...(tenants !== undefined && { job: () => ({ tenant: `tenant-${number++ % tenants}` }) }),
+  };
   return {
     work: (onJob) => topic.work("workers", onJob, { concurrency: 1_000 }),
-    send: (jobs) => topic.sendAll(Array<Buffer>(jobs).fill(value), keys === undefined ? {} : { key: () => `key-${number++ % keys}` }),
+    send: (jobs) => topic.sendAll(Array<Buffer>(jobs).fill(value), options),
     sendsMax: 1,
     bulkMax: Number.POSITIVE_INFINITY,
   };
@@ -59,6 +68,48 @@ async function bullmq({ addresses: [address = ""], library, jobBytes }: JobPlan)
     work: (onJob) => new Worker("jobs", async () => onJob(), { connection, concurrency: 100 }).waitUntilReady(),
     send: (jobs) => queue.addBulk(Array.from({ length: jobs }, () => ({ name: "job", data }))),
     ...PEER_LIMITS,
+  };
+}
+
+/** Counts a parent only if it has all results, so that a turn with a missing one fails. */
+function countParent(results: readonly unknown[], onJob: () => void): void {
+  if (results.filter((result) => (result as typeof RESULT | undefined)?.id === RESULT.id).length === CHILDREN) onJob();
+}
+
+async function quireFlows({ addresses, library, jobBytes }: JobPlan): Promise<JobClient> {
+  const { connect, bytes } = (await import(library)) as Client;
+  const client = await connect({ brokers: addresses });
+  const jobIn = (name: string) => ({ topic: client.topic(name, { serializer: bytes }), group: "workers", value: Buffer.alloc(jobBytes, "x") });
+  const [parent, child] = [jobIn("parents"), jobIn("children")];
+  const flow = { ...parent, children: Array.from({ length: CHILDREN }, () => child) };
+  const resultsOf = async (job: Job<unknown>): Promise<unknown[]> => (await job.children()).map(({ result }) => result);
+  return {
+    async work(onJob) {
+      await child.topic.work("workers", () => RESULT, { concurrency: 1_000 });
+      await parent.topic.work("workers", async (_, job) => countParent(await resultsOf(job), onJob), { concurrency: 1_000 });
+    },
+    send: (flows) => Promise.all(Array.from({ length: flows }, () => client.sendFlow(flow))),
+    sendsMax: 20,
+    bulkMax: FLOWS_AT_ONCE,
+  };
+}
+
+async function bullmqFlows({ addresses: [address = ""], library, jobBytes }: JobPlan): Promise<JobClient> {
+  const { FlowProducer, Worker } = createRequire(`${library}/`)("bullmq");
+  const [host, port] = address.split(":");
+  const connection = { host, port: Number(port) };
+  const producer = new FlowProducer({ connection });
+  const jobIn = (queueName: string) => ({ name: "job", queueName, data: "x".repeat(jobBytes), opts: { removeOnComplete: true } });
+  const flow = { ...jobIn("parents"), children: Array.from({ length: CHILDREN }, () => jobIn("children")) };
+  return {
+    async work(onJob) {
+      const runParent = async (job: { getChildrenValues(): Promise<object> }) => countParent(Object.values(await job.getChildrenValues()), onJob);
+      await new Worker("children", async () => RESULT, { connection, concurrency: 100 }).waitUntilReady();
+      await new Worker("parents", runParent, { connection, concurrency: 100 }).waitUntilReady();
+    },
+    send: (flows) => producer.addBulk(Array.from({ length: flows }, () => flow)),
+    ...PEER_LIMITS,
+    bulkMax: FLOWS_AT_ONCE,
   };
 }
 
@@ -89,7 +140,7 @@ async function rabbitmq({ addresses, library, jobBytes }: JobPlan): Promise<JobC
   };
 }
 
-const SYSTEMS = { quire, bullmq, rabbitmq };
+const SYSTEMS = { quire, bullmq, rabbitmq, quireFlows, bullmqFlows };
 
 const counts = { received: 0, sent: 0, allowed: 0, sends: 0 };
 let sender: JobClient | undefined;

@@ -1,5 +1,6 @@
 /** The loads of queue groups. */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { QueueOptions } from "../../../src/client/index.js";
 import { until } from "../../../test/support/until.js";
 import { startCluster } from "../cluster.js";
 import { startWorker } from "../programs.js";
@@ -18,10 +19,11 @@ interface JobSystem {
   /** How many jobs the sender may be ahead of the worker. */
   readonly backlog: number;
   readonly meter: Meter;
+  readonly unit?: "jobs" | "flows";
 }
 
 /** Runs a sender and a worker at full speed, each in its own process. A turn ends when the worker has got all jobs. */
-export async function sendAndWork(setup: Setup, { plan, backlog, meter }: JobSystem): Promise<Turn> {
+export async function sendAndWork(setup: Setup, { plan, backlog, meter, unit = "jobs" }: JobSystem): Promise<Turn> {
   const [worker, sender] = [startWorker<JobCalls>(PROGRAM, "worker"), startWorker<JobCalls>(PROGRAM, "sender")];
   await worker.call("work", { ...plan, jobBytes: JOB_BYTES });
   await sender.call("prepareSender", { ...plan, jobBytes: JOB_BYTES });
@@ -34,22 +36,27 @@ export async function sendAndWork(setup: Setup, { plan, backlog, meter }: JobSys
     } while (performance.now() < startMs + durationMs);
     const sent = await sender.call("pause");
     await until(async () => (await worker.call("received")) >= sent, "the worker has got all jobs");
-    return { count: sent - before, figures: { "jobs/s": perSecond(sent - before, startMs) } };
+    return { count: sent - before, figures: { [`${unit}/s`]: perSecond(sent - before, startMs) } };
   };
   return await warmUp(setup, { warmUpSeconds: WARM_UP_SECONDS, meter, run });
 }
 
-/** With `keys`, the group keeps the order of each key. */
 export const jobs =
-  ({ keys, hasResults }: Pick<JobPlan, "keys" | "hasResults">): Load =>
+  (choices: Pick<JobPlan, "keys" | "tenants" | "hasResults">, settings: QueueOptions = {}): Load =>
   async (setup) => {
     const cluster = await startCluster(setup);
     const topic = await cluster.createTopic("jobs", { partitions: PARTITIONS });
-    await topic.queue("workers").create(keys === undefined ? {} : { order: "key" });
-    if (hasResults === true) await topic.queue("workers").update({ keepFinished: { ms: 3_600_000 } });
-    const plan = { system: "quire", addresses: cluster.local.addresses, library: setup.build.client, keys, hasResults } as const;
+    await topic.queue("workers").create(settings);
+    const plan = { system: "quire", addresses: cluster.local.addresses, library: setup.build.client, ...choices } as const;
     return await sendAndWork(setup, { plan, backlog: 200_000, meter: cluster.meter("job") });
   };
+
+export const flows: Load = async (setup) => {
+  const cluster = await startCluster(setup);
+  for (const name of ["parents", "children"]) await cluster.createTopic(name, { partitions: PARTITIONS });
+  const plan = { system: "quireFlows", addresses: cluster.local.addresses, library: setup.build.client } as const;
+  return await sendAndWork(setup, { plan, backlog: 5_000, meter: cluster.meter("flow"), unit: "flows" });
+};
 
 /** Sends all jobs before the first is due. They exceed the brokers' caches, and run far from the order of the log. */
 export const delayedJobs: Load = async (setup) => async () => {

@@ -1,4 +1,4 @@
-/** Runs the load of the scenario `jobs` on Redis and RabbitMQ from Debian's packages. */
+/** Runs the loads of the scenarios `jobs` and `flows` on Redis and RabbitMQ from Debian's packages. */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { freePorts } from "../../../src/local-cluster/free-ports.js";
 import { cachedFolder } from "../builds.js";
 import { sendAndWork } from "../loads/jobs.js";
 import { createFolder, startProgram } from "../programs.js";
-import type { Load, Meter } from "../scenario.js";
+import type { Load, Meter, Setup } from "../scenario.js";
 
 const REDIS = "/usr/bin/redis-server";
 /** The program in `/usr/sbin` changes to another user, and ignores the folders given here. */
@@ -37,12 +37,21 @@ async function startServer(program: string, args: readonly string[], port: numbe
 }
 
 /** One Redis, which replicates nothing. With `--no-fsync` it writes nothing to disk, which is the fastest that BullMQ can be. */
-export const bullmqJobs: Load = async (setup) => {
+async function startRedis(setup: Setup): Promise<{ readonly addresses: string[]; readonly library: string }> {
   checkInstalled(REDIS, "redis-server");
   const [port = 0] = await freePorts(1);
   const durability = setup.fsync ? ["--appendonly", "yes", "--appendfsync", "always"] : [];
   await startServer(REDIS, ["--bind", "127.0.0.1", "--port", String(port), "--save", "", ...durability], port);
-  const plan = { system: "bullmq", addresses: [`127.0.0.1:${port}`], library: install("bullmq@5") } as const;
+  return { addresses: [`127.0.0.1:${port}`], library: install("bullmq@5") };
+}
+
+export const bullmqFlows: Load = async (setup) => {
+  const plan = { system: "bullmqFlows", ...(await startRedis(setup)) } as const;
+  return await sendAndWork(setup, { plan, backlog: 1_000, meter: withoutCosts, unit: "flows" });
+};
+
+export const bullmqJobs: Load = async (setup) => {
+  const plan = { system: "bullmq", ...(await startRedis(setup)) } as const;
   return await sendAndWork(setup, { plan, backlog: 10_000, meter: withoutCosts });
 };
 
