@@ -49,6 +49,11 @@ const STORIES: Readonly<Record<string, Story>> = {
       "roof: 99 °C arrived too late",
     ],
   },
+  "video-flow": {
+    // A job may run twice on a busy machine.
+    normalize: (lines) => [...new Set(lines)],
+    lines: () => ["holiday: left out a size, because the source is too small", "holiday: published holiday-480.mp4 and holiday-1080.mp4"],
+  },
   "from-bullmq": {
     normalize: (lines) => lines.toSorted(),
     lines: () => [

@@ -5,7 +5,7 @@ import { MIB } from "../../base/limits.js";
 import type { Timer } from "../../base/ports.js";
 import { hasTenantLimits, isLimited } from "../../base/queues/queue-settings.js";
 import { tenantLimitsOf } from "../../base/queues/tenant-limits.js";
-import { queuesNotEnabled, metadataNotRead } from "../../base/refusals.js";
+import { metadataNotRead, queuesNotEnabled } from "../../base/refusals.js";
 import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
 import type { ViewChange } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";

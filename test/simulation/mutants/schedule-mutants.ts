@@ -7,7 +7,7 @@ const RUNNER = "broker/queues/leader/schedule-runner.js";
 const MISSED = "broker/queues/leader/missed-occurrences.js";
 
 const SCENARIOS = "test/simulation/scenarios/schedules.slow.test.ts";
-const TESTS = "test/broker/queues/leader/schedule-rules.test.ts";
+const TESTS = "test/broker/queues/leader/schedule-rules.slow.test.ts";
 
 export const scheduleMutants: readonly Mutant[] = [
   leftTo(
