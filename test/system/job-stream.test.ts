@@ -64,6 +64,28 @@ test("a stream gets decoded jobs, whose tokens also Transact and Settle accept",
   assert.equal((await queue.describe()).totals.done, 5);
 });
 
+test("a result pauses its tenant, or gets a verdict that says why it cannot", async () => {
+  const { topic, queue, elsewhere } = await create("pauses");
+  const stream = open(elsewhere, "pauses");
+  const pause = async (count: number): Promise<Message> => {
+    stream.send({ results: [{ token: (await collect(stream, "jobs", count)).at(-1).token, pauseTenantMs: 3_600_000 }] });
+    return (await collect(stream, "verdicts", count)).at(-1);
+  };
+  await topic.send(0);
+  assert.match((await pause(1)).error.message, /tenant limits/);
+
+  await queue.update({ tenantLimits: { concurrency: 1 } });
+  await topic.sendAll([1, 2], { key: () => "paused" });
+  assert.equal((await pause(2)).error, null);
+  await topic.send(3, { key: "other" });
+
+  const [, paused, other] = await collect(stream, "jobs", 3);
+  assert.equal(other.key.toString(), "other");
+  assert.notEqual(String(paused.tenant), String(other.tenant));
+  stream.call.end();
+  await stream.endsWith("ok");
+});
+
 test("an invalid message ends the stream, and names its field", async () => {
   const { elsewhere } = await create("invalid");
   const cases: [Message, RegExp][] = [

@@ -15,14 +15,12 @@ import { operationMutants } from "./operation-mutants.js";
 import { queueMutants } from "./queue-mutants.js";
 import { replicaMutants } from "./replica-mutants.js";
 
-
 import { resultMutants } from "./result-mutants.js";
-
 
 import { scheduleMutants } from "./schedule-mutants.js";
 
-
 import { storageMutants } from "./storage-mutants.js";
+import { tenantMutants } from "./tenant-mutants.js";
 import { transactionMutants } from "./transaction-mutants.js";
 import { workMutants } from "./work-mutants.js";
 import { writeMutants } from "./write-mutants.js";
@@ -46,6 +44,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...workMutants,
   ...resultMutants,
   ...flowMutants,
+  ...tenantMutants,
   ...transactionMutants,
   ...operationMutants,
   ...compactionMutants,

@@ -42,8 +42,11 @@ test("a slow rate and a pause outlast a restart of all brokers and a change of t
   Scenario.run(async (scenario, { topic, queue }) => {
     const begun: number[] = [];
     await Promise.all([sendFor(topic, 0, 9), sendFor(topic, 1, 9)]);
-    await topic.work(GROUP, (tenant, job) => begun.push(tenant) && tenant === 1 && job.pauseTenant(MINUTE_MS), { tenantLimits: HOURLY });
+    const pausing = await topic.work(GROUP, (tenant, job) => begun.push(tenant) && tenant === 1 && job.pauseTenant(MINUTE_MS), { tenantLimits: HOURLY });
     await scenario.sleep(SECOND_MS);
+    // That worker would remember its own pause.
+    await pausing.close();
+    await topic.work(GROUP, (tenant) => void begun.push(tenant));
 
     for (const broker of scenario.brokers) broker.process?.die();
     for (const broker of scenario.brokers) broker.start();
@@ -57,7 +60,7 @@ test("a slow rate and a pause outlast a restart of all brokers and a change of t
     assert.equal(begun.sort().join(""), "0000000022222222");
   }, SPREAD));
 
-test("a pause stops the fetched jobs and all partitions of its tenant, and no other tenant", () =>
+test("a pause stops the fetched jobs of its tenant, and no other tenant", () =>
   Scenario.run(async (scenario, { topic, queue }) => {
     const times: number[][] = [[], []];
     const handler = (tenant: number, job: Job<number>): void => {
@@ -75,6 +78,26 @@ test("a pause stops the fetched jobs and all partitions of its tenant, and no ot
 
     const [firstMs = 0, secondMs = 0] = times[0] ?? [];
     assertBetween(secondMs - firstMs, 5_900, 6_300);
+  }, SPREAD));
+
+test("a pause stops the partitions that have permits already, also after its job is done", () =>
+  Scenario.run(async (scenario, { topic, queue }) => {
+    const jobs: Job<number>[] = [];
+    await sendFor(topic, 0, 1);
+    const pausing = await topic.work(GROUP, (_, job) => void jobs.push(job), { tenantLimits: { concurrency: 100 } });
+    await scenario.until(() => jobs.length === 1);
+    await queue.pause();
+    await sendFor(topic, 0, 9);
+    await scenario.sleep(100);
+
+    jobs[0]?.pauseTenant(MINUTE_MS);
+    await pausing.close();
+    await scenario.sleep(100);
+    await queue.resume();
+    await topic.work(GROUP, (_, job) => void jobs.push(job));
+    await scenario.sleep(500);
+
+    assert.equal(jobs.length, 1);
   }, SPREAD));
 
 test("an urgent job gets the permit that a job of another partition has not used yet", () =>

@@ -114,7 +114,7 @@ export class GroupLeases {
   }
 
   /** Leases the jobs of a draft, which must be in `granting`. */
-  grant(draft: LeaseDraft, taker: Taker, onOutcome?: () => void): void {
+  grant(draft: LeaseDraft, taker: Taker, onOutcome?: (refused: number) => void): void {
     const { partition, group } = this.#parts;
     const id = this.#nextId();
     const { workerId: worker, leaseMs } = taker;
@@ -141,8 +141,8 @@ export class GroupLeases {
     const tenantStartMs = draft.tenants.length > 0 ? rememberedStart(this.#parts) : undefined;
     const step = { kind: "grant", group: group.info.id, lease: id, worker, leaseMs, retries, ...draft.sorted(), ...time, tenantStartMs } as const;
     this.#write(step, isHeldBack, (outcome) => {
-      onOutcome?.();
       const refused = outcome instanceof Error ? draft.offsets : outcome.refused;
+      onOutcome?.(refused.length);
       // A lost lease would close an AMQP channel, although the queue has only dropped the message a moment too late.
       const why = group.info.amqp === undefined ? "lost" : "cancelled";
       if (isHeldBack) deliver(refused);

@@ -10,7 +10,7 @@ import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { GroupState } from "../state/group-state.js";
 import { packRows, RECALL, readRows, signatureOf, type TenantAnswer, type TenantReport } from "./permit-messages.js";
 import { tenantInOptions, tenantOfKey } from "./tenant-id.js";
-import { type Identity, TenantLanes, WINDOW } from "./tenant-lanes.js";
+import { DEMAND_MAX, type Identity, TenantLanes, WINDOW } from "./tenant-lanes.js";
 import { Count, TenantLedger } from "./tenant-ledger.js";
 import { BURST_MS, intervalOf } from "./tenant-rates.js";
 import type { TenantObserver, TenantState } from "./tenant-state.js";
@@ -153,9 +153,14 @@ export class TenantGate implements TenantObserver {
   }
 
   /** Returns the function to call when the lease of a draft with these tenants is applied or has failed. */
-  granting(tenants: readonly number[]): () => void {
-    return () => {
-      for (const tenant of tenants) this.#ledger.change(tenant, Count.granting, -1);
+  granting(tenants: readonly number[]): (refused: number) => void {
+    return (refused) => {
+      // A concurrency counts permits and running jobs alike, so a start is no news unless the tenant may want further permits.
+      const isNews = refused > 0 || this.#limits.rate > 0 || this.#limits.concurrency > DEMAND_MAX;
+      for (const tenant of tenants) {
+        if (isNews) this.#ledger.change(tenant, Count.granting, -1);
+        else this.#ledger.adjust(tenant, Count.granting, -1);
+      }
       this.#owner.wake();
     };
   }
@@ -167,7 +172,9 @@ export class TenantGate implements TenantObserver {
 
   leased(tenants: readonly number[]): void {
     for (const tenant of tenants) {
-      this.#ledger.change(tenant, Count.running, 1);
+      // Without lanes, the lease is that of a former gate.
+      if (this.#lanes === undefined) this.#ledger.touch(tenant);
+      this.#ledger.adjust(tenant, Count.running, 1);
       if (this.#limits.rate > 0) this.#ledger.adjust(tenant, Count.starts, 1);
     }
   }

@@ -10,14 +10,14 @@ import { NO_ROW, TenantTable } from "./tenant-table.js";
 
 /**
  * The jobs of a tenant with one `rank`: twice the priority, plus 1 for jobs with a history. `held` jobs wait for a permit, in `list` or in the set with the
- * number `overflow`. `permitted` jobs are in the second lane.
+ * number `overflow`. `permitted` jobs are in the second lane. `returned` is the last slot that has come back from there, or `EMPTY`.
  */
-const Line = { ...Turn, rank: 3, list: 4, overflow: 5, held: 6, permitted: 7 } as const;
+const Line = { ...Turn, rank: 3, list: 4, overflow: 5, held: 6, permitted: 7, returned: 8 } as const;
 
 /** The jobs of each priority for which permits are fetched ahead of the workers. */
 export const WINDOW = 4_096;
 /** The permits that a partition wants for one tenant at most. */
-const DEMAND_MAX = 1_024;
+export const DEMAND_MAX = 1_024;
 /** Further jobs of a line give up their slots, and thereby their room in the look-ahead. */
 const LISTED_MAX = 1_024;
 /** At 4 bytes each at most, these take twice the memory of the look-ahead. */
@@ -141,9 +141,7 @@ export class TenantLanes extends JobLanes {
     for (let left = RETURNED_MAX; left > 0; left--) {
       const slot = this.#permitted.take(priority, isTriedOnly);
       if (slot === EMPTY || this.#ledger.permitsOf(this.tenantAt(slot)) > 0) return slot;
-      const row = this.#lineOf(slot);
-      this.#lines.raise(row, Line.permitted, -1);
-      this.#hold(row, slot, this.slots.withFirst(this.#lines.get(row, Line.list), slot));
+      this.#return(slot);
     }
     return EMPTY;
   }
@@ -203,6 +201,16 @@ export class TenantLanes extends JobLanes {
     return false;
   }
 
+  /** Puts a job at the head of its line, behind those that have returned before it. */
+  #return(slot: number): void {
+    const row = this.#lineOf(slot);
+    const [list, previous] = [this.#lines.get(row, Line.list), this.#lines.get(row, Line.returned)];
+    this.slots.withFirst(previous === EMPTY ? list : previous, slot);
+    this.#hold(row, slot, previous === list ? slot : list);
+    this.#lines.set(row, Line.returned, slot);
+    this.#lines.raise(row, Line.permitted, -1);
+  }
+
   #hold(row: number, slot: number, list: number): void {
     this.#lines.set(row, Line.list, list);
     this.#lines.raise(row, Line.held, 1);
@@ -226,6 +234,7 @@ export class TenantLanes extends JobLanes {
   #shift(row: number): number {
     const list = this.#lines.get(row, Line.list);
     this.#lines.raise(row, Line.held, -1);
+    this.#lines.set(row, Line.returned, EMPTY);
     if (list === EMPTY) return this.#shiftOverflow(row);
     const slot = this.slots.first(list);
     this.#lines.set(row, Line.list, this.slots.withoutFirst(list));
@@ -272,6 +281,7 @@ export class TenantLanes extends JobLanes {
     lines.set(row, Line.priority, priority);
     lines.set(row, Line.rank, rank);
     lines.set(row, Line.list, EMPTY);
+    lines.set(row, Line.returned, EMPTY);
     return row;
   }
 

@@ -57,10 +57,18 @@ export function queueCondition(queue: QueueState): ConditionText | string {
   return waiting + running > 0 ? { severity: "good", text: "working" } : "idle";
 }
 
+function tenantRows({ tenantLimits }: QueueSummary): (readonly [name: string, value: string])[] {
+  const { concurrency = 0, rate = 0, ratePeriodMs = 0 } = tenantLimits ?? {};
+  return [
+    ...(concurrency === 0 ? [] : [["tenant concurrency", `at most ${plural(concurrency, "job")}`] as const]),
+    ...(rate === 0 ? [] : [["tenant rate", `at most ${plural(rate, "job")} in ${formatExactly(ratePeriodMs)}`] as const]),
+  ];
+}
+
 /** Returns the settings of a group as rows of a table. */
 export function queueSettingRows(queue: QueueSummary): (readonly [name: string, value: string])[] {
   const { order, afterDeadLetter, retries, limits, deadLetterTopic, onExpiry, strict, abandonAfterMs, filter, keepFinished } = queue;
-  const isAlwaysStrict = order === "key" || limits.concurrency > 0 || limits.rate > 0;
+  const isAlwaysStrict = order === "key" || limits.concurrency > 0 || limits.rate > 0 || queue.tenantLimits !== undefined;
   return [
     ...(filter === undefined ? [] : [["filter", describeFilter(filter)] as const]),
     ["order", order === "key" ? "by key" : "none"],
@@ -70,6 +78,7 @@ export function queueSettingRows(queue: QueueSummary): (readonly [name: string, 
     ["lost leases", `at most ${formatCount(retries.lostLeases)} for a job`],
     ["concurrency", limits.concurrency === 0 ? "no limit" : `at most ${plural(limits.concurrency, "job")}`],
     ["rate", limits.rate === 0 ? "no limit" : `at most ${plural(limits.rate, "job")} in ${formatExactly(limits.ratePeriodMs)}`],
+    ...tenantRows(queue),
     ["expired jobs", onExpiry === "discard" ? "are discarded" : "become dead letters"],
     [
       "finished jobs",
