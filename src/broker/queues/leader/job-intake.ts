@@ -76,6 +76,7 @@ export class JobIntake {
         expiresMs: ttlMs === undefined ? expiresAtMs : Math.min((dueMs || nowMs) + ttlMs, expiresAtMs || Number.POSITIVE_INFINITY),
         key: keys?.[position] ?? (hash ? keyHash(hash) : 0),
         tenant: name === undefined ? 0 : keyHash(murmur2(name)),
+        // Older brokers ignore the check. Leaving it out while the level is unknown would split a tenant in two.
         tenantCheck: name === undefined || (services.view.ready && services.view.featureLevel < JOB_FEATURES_LEVEL) ? 0 : tenantCheck(name),
         jobId,
         uniqueUntilMs: options?.idMode ? 0 : nowMs + (deduplicateMs || queueLimits.deduplicateMs),
