@@ -7,7 +7,7 @@ import { bytes } from "../../../src/client/shared/serializers.js";
 import { RecordsEncoder } from "../../../src/wire/codecs/records-codec.js";
 
 const JOBS = { partition: 0, leaseId: 7, offsets: [3] };
-const PLAIN = { alone: false, expiresMs: [], sentMs: 0, wantsResults: false };
+const PLAIN = { alone: false, expiresMs: [], sentMs: 0, wantsResults: false, tenants: [] };
 const source = (isConfirmed: boolean): LeaseSource => ({ isConfirmed: () => isConfirmed, freshness: () => "current", earliestSentMs: (ms) => ms });
 
 /** Returns what a worker does with a lease from the broker that it takes for the leader. */
