@@ -2,6 +2,7 @@ import { unreachable } from "../../../../src/base/assert.js";
 import { type Finish, noTotals } from "../../../../src/broker/queues/state/group-state.js";
 import { termOfLease } from "../../../../src/broker/queues/state/lease-id.js";
 import type { DeadReason, Ending, GrantStep, GroupStep, SettleStep } from "../../../../src/broker/queues/state/queue-steps.js";
+import type { TenantStep } from "../../../../src/broker/queues/tenants/tenant-state.js";
 import type { JobRecord } from "./job-record.js";
 
 /** A committed lease of one job. */
@@ -40,7 +41,7 @@ export class LedgerJob {
   }
 }
 
-export type LedgerStep = GroupStep | { readonly kind: "purge"; readonly before: number };
+export type LedgerStep = Exclude<GroupStep, TenantStep> | { readonly kind: "purge"; readonly before: number };
 
 /** Called before a step changes a job. */
 export type ChangeListener = (job: LedgerJob, step: LedgerStep) => void;

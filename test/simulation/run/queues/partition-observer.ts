@@ -156,6 +156,7 @@ export class PartitionObserver {
     if (step.kind === "sweep" || step.kind === "sweep-ids" || step.kind === "end-schedule" || step.kind === "pass-schedule" || step.kind === "omit") return;
     // No simulated group has `abandonAfterMs`.
     if (step.kind === "unused" || step.kind === "abandon") return;
+    if (step.kind === "pause-tenants" || step.kind === "sweep-tenants") return;
     // The steps about AMQP consumers change no job.
     if (step.kind === "serve-amqp" || step.kind === "join" || step.kind === "leave" || step.kind === "horizon") return;
     for (const group of this.#liveGroups()) {
