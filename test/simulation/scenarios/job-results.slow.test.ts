@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { clusterWithTopic } from "../../testing/support.js";
 import { GROUP, hang, MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
 
 const keepFinished = { ms: 10 * MINUTE_MS };
@@ -73,3 +74,22 @@ test("thousands of waits and results of many megabytes are divided into messages
     },
     { partitions: 2 },
   ));
+
+test("a user who may list jobs gets the results of all leaders, and cannot change what is kept", async (t) => {
+  const { cluster, quire: admin } = await clusterWithTopic(t, { settings: { "auth.mode": "optional" } });
+  const login = { user: "viewer", password: "a long enough password" };
+  const rule = { principal: "user:viewer", operation: "describe", resource: "group", name: "*" } as const;
+  await admin.security.createUser(login.user, { password: login.password });
+  await admin.security.changeRules({ add: [rule, { ...rule, operation: "read", resource: "topic" }] });
+  const topic = admin.topic<number>("wide");
+  await topic.create({ partitions: 3 });
+  await topic.queue(GROUP).create({ keepFinished });
+  await Promise.all(numbers(3).map((partition) => topic.send(partition, { partition, jobId: `j${partition}` })));
+  const queue = (await cluster.connect(login)).topic("wide").queue(GROUP);
+  const results = Promise.all(numbers(3).map((value) => queue.result(`j${value}`)));
+  await topic.work(GROUP, (value) => value);
+
+  assert.deepEqual(await results, numbers(3));
+  assert.deepEqual(await Promise.all((await queue.jobs("finished")).map(async (job) => (await queue.job(job))?.outcome)), ["done", "done", "done"]);
+  await assert.rejects(queue.update({ keepFinished: { bytes: 300_000 } }), { reason: "PERMISSION_DENIED" });
+});
