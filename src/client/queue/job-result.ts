@@ -1,6 +1,7 @@
 /** The format of what handlers return: JSON, or no bytes for `undefined`. */
 import { isUtf8 } from "node:buffer";
 import { resultLimits, resultTooLarge } from "../../base/queues/job-results.js";
+import { checkNothingIsLost } from "../shared/serializers.js";
 import { errorText } from "./error-text.js";
 
 /** Returns the bytes of a result, or the reason why it cannot be stored. Never throws, because the job is done either way. @internal */
@@ -8,6 +9,7 @@ export function encodeResult(returned: unknown): { readonly value: Buffer } | { 
   try {
     const json = JSON.stringify(returned);
     if (json === undefined) return { error: `the result is a ${typeof returned}, which JSON cannot express` };
+    if (returned !== null && (json === "{}" || json === "null")) checkNothingIsLost(returned);
     const value = Buffer.from(json);
     return value.length > resultLimits.resultBytes ? { error: resultTooLarge(value.length) } : { value };
   } catch (thrown) {

@@ -60,8 +60,8 @@ function needsQuotes(value: string): boolean {
   }
 }
 
-/** Checks a value whose JSON is empty. Its fields are left to the rules of JSON, because an object may contain a `Map` that no reader needs. */
-function checkNothingIsLost(value: unknown): void {
+/** Checks a value whose JSON is empty. Its fields are left to the rules of JSON, because an object may contain a `Map` that no reader needs. @internal */
+export function checkNothingIsLost(value: unknown): void {
   if (typeof value === "number") refuseValue(`the number ${value}`);
   const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
   if (kind === "Promise") throw new QuireError("INVALID_FIELD", "the value is a promise; await it, and send its result");

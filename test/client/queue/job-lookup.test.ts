@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { decodeResult } from "../../../src/client/queue/job-result.js";
+import { decodeResult, encodeResult } from "../../../src/client/queue/job-result.js";
 import { clusterWithTopic } from "../../testing/support.js";
 
 const HOUR_MS = 3_600_000;
@@ -125,4 +125,11 @@ test("ended jobs are listed newest first across partitions, and searched", async
 
 test("a result that is not JSON is returned as its bytes", () => {
   for (const bytes of [Buffer.from("plain"), Buffer.from([34, 255, 34])]) assert.deepEqual(decodeResult(bytes), bytes);
+});
+
+test("a result that JSON would empty becomes an error", () => {
+  assert.deepEqual(
+    [new Map([[1, 2]]), Number.NaN, null, {}].map((result) => "error" in encodeResult(result)),
+    [true, true, false, false],
+  );
 });
