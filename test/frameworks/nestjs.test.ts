@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { after, before, test } from "node:test";
 import type { INestMicroservice } from "@nestjs/common";
+import type { MessageHandler } from "@nestjs/microservices";
 import { firstValueFrom, from, lastValueFrom, NEVER, type Observable, range } from "rxjs";
 import type { Quire } from "../../src/client/index.js";
 import { QuireClientProxy, type QuireClientProxyOptions, QuireRecord, QuireServer } from "../../src/frameworks/nestjs/index.js";
@@ -164,6 +165,37 @@ test("an event is done when its observable completes, however many values it has
 
   const { done, failedAttempts } = (await topic.queue("import").describe()).totals;
   assert.deepEqual({ done, failedAttempts }, { done: 1, failedAttempts: 0 });
+});
+
+test("an event takes the options of a job, and its result is the last value of its only handler", async (t) => {
+  const { quire: client } = await clusterWithTopic(t, { brokers: 1 });
+  const server = new QuireServer({ client, group: "shop", events: { keepFinished: { ms: 3_600_000 }, tenantLimits: { concurrency: 1 } } });
+  server.addHandler("count", async (last: number) => range(1, last), true);
+  // Nest's handlers call their successor like this.
+  const first: MessageHandler = async (...args) => ({ current: 1, next: await first.next?.(...args) });
+  for (const handler of [first, async () => 2]) server.addHandler("shared", handler, true);
+  await server.listen(assert.ifError);
+  const sender = new QuireClientProxy({ client });
+
+  await lastValueFrom(sender.emit("count", new QuireRecord(2, { jobId: "a", debounceMs: 3_600_000 })));
+  await lastValueFrom(sender.emit("count", new QuireRecord(3, { jobId: "a", replace: true, retries: { attempts: 1 } })));
+  await lastValueFrom(sender.emit("shared", new QuireRecord(1, { jobId: "a", unique: true })));
+
+  assert.equal(await client.topic("count").queue("shop").result("a"), 3);
+  assert.equal(await client.topic("shared").queue("shop").result("a"), undefined);
+});
+
+test("requests and their handlers refuse the options that only jobs have", async (t) => {
+  const { quire: client, topic } = await clusterWithTopic(t, { brokers: 1 });
+  const sender = new QuireClientProxy({ client });
+
+  for (const options of [{ jobId: "a" }, { unique: true }, { replace: true }, { debounceMs: 1 }, { retries: { attempts: 1 } }])
+    await assert.rejects(lastValueFrom(sender.send(topic.name, new QuireRecord(1, options))), /request has no option/);
+  for (const requests of [{ keepFinished: { ms: 1_000 } }, { tenantLimits: { concurrency: 1 } }] as object[]) {
+    const server = new QuireServer({ client, group: "shop", requests });
+    server.addHandler(topic.name, async () => 1);
+    assert.match(String(await new Promise((done) => void server.listen(done))), /respond has no option/);
+  }
 });
 
 test("an asynchronous handler keeps its slot until it ends, also after its signal is aborted", async (t) => {

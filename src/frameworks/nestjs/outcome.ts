@@ -13,8 +13,8 @@ export const OUTCOME = "quire-nestjs-outcome";
 const VALUES_MAX = 10_000;
 
 /**
- * Calls a handler, and collects the values of its observable if `keepsValues`. `stopSignal` unsubscribes, because an endless observable would keep its slot for
- * ever. The handler's promise is awaited in any case: nothing can stop it, and it would run beside the next job of its slot.
+ * Calls a handler, and collects all values of its observable if `keepsValues`, and otherwise the last one. `stopSignal` unsubscribes, because an endless
+ * observable would keep its slot for ever. The handler's promise is awaited in any case: nothing can stop it, and it would run beside the next job of its slot.
  *
  * @internal
  */
@@ -31,6 +31,7 @@ export async function collect(call: () => unknown, delivery: Pick<RequestContext
     await result.pipe(takeUntil(fromEvent(stopSignal, "abort"))).forEach((value) => {
       if (values.length === VALUES_MAX) throw new QuireError("RECORD_TOO_LARGE", `the handler has emitted more than ${VALUES_MAX} values; reply in pages`);
       if (keepsValues) values.push(value);
+      else values[0] = value;
     });
     throwIfStopped();
     return { values };

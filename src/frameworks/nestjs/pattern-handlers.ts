@@ -31,14 +31,14 @@ export class PatternHandlers {
     }
   }
 
-  /** Resolves when all handlers have ended, with the first failure if there is one. */
+  /** Resolves when all handlers have ended, with the first failure if there is one. Several handlers have no common result. */
   async call(payload: unknown, context: QuireContext): Promise<Outcome> {
     const started: Promise<Outcome>[] = [];
     this.#outcomes.set(context, started);
     const outcomes = [await this.#collect(() => this.#first(payload, context), context)];
     // A handler has started the next one before it ends, so the loop reaches all of them.
     for (const outcome of started) outcomes.push(await outcome);
-    return outcomes.find(({ error }) => error !== undefined) ?? (outcomes[0] as Outcome);
+    return outcomes.find(({ error }) => error !== undefined) ?? (started.length === 0 ? (outcomes[0] as Outcome) : { values: [] });
   }
 
   #start(call: () => unknown, context: QuireContext): void {
