@@ -9,6 +9,8 @@ import { rowValues, WRITTEN_COLUMNS, WRITTEN_VALUES } from "./record-row.js";
 import { Relay } from "./relay.js";
 import { type RelayOptions, resolveRelayOptions } from "./relay-options.js";
 import { rowsOf, type SqlClient, type SqlPool } from "./sql-client.js";
+import { libraryOf } from "./sql-libraries.js";
+import { type SqlTransaction, statementRunner } from "./sql-transaction.js";
 import { tableDefinition } from "./table-definition.js";
 import { type TableNames, tableNames } from "./table-names.js";
 
@@ -54,8 +56,8 @@ export class Outbox {
     if (typeof notify !== "boolean") refuse("notify", `notify is ${JSON.stringify(notify)}; use true or false`);
     this.#names = tableNames(table);
     const insert = `INSERT INTO ${this.#names.records} (${WRITTEN_COLUMNS}) SELECT ${WRITTEN_VALUES}
-      WHERE $8::text IS NULL OR $8 = txid_current()::text RETURNING 1`;
-    this.#insert = notify ? `WITH inserted AS (${insert}) SELECT pg_notify('${this.#names.channel}', '') FROM inserted` : insert;
+      WHERE coalesce($8::text = txid_current()::text, true) RETURNING ''::text AS id`;
+    this.#insert = notify ? `WITH inserted AS (${insert}) SELECT pg_notify('${this.#names.channel}', '')::text AS id FROM inserted` : insert;
   }
 
   /** The SQL that `install` runs, for a migration tool. */
@@ -65,26 +67,32 @@ export class Outbox {
 
   /** Creates the tables unless they exist. Several processes may call it at the same time. */
   async install(database: SqlClient): Promise<void> {
+    refuseLibrary("install", database);
     await database.query({ text: this.definition });
   }
 
   /**
-   * Writes a record in the SQL transaction that is open on `client`. The topic's serializer and schema apply now. No broker is asked.
+   * Writes a record in an open SQL transaction. The topic's serializer and schema apply now. No broker is asked.
    *
-   * @throws QuireError the errors of `Transaction.send`, which leave the SQL transaction usable; otherwise the error of `pg`
+   * @throws QuireError the errors of `Transaction.send`, which leave the SQL transaction usable; otherwise the error of the database library
    */
-  async send<Value, Input = Value>(client: SqlClient, topic: Topic<Value, Input>, value: Exactly<Input>, options: TransactionSendOptions = {}): Promise<void> {
-    await this.#write(client, (tx) => tx.send<Value, Input>(topic, value, options));
+  async send<Value, Input = Value>(
+    transaction: SqlTransaction,
+    topic: Topic<Value, Input>,
+    value: Exactly<Input>,
+    options: TransactionSendOptions = {},
+  ): Promise<void> {
+    await this.#write(transaction, (tx) => tx.send<Value, Input>(topic, value, options));
   }
 
   /** Writes a tombstone, like `Topic.sendTombstone`. @throws QuireError the errors of `send` */
   async sendTombstone<Value, Input = Value>(
-    client: SqlClient,
+    transaction: SqlTransaction,
     topic: Topic<Value, Input>,
     key: Key,
     options: Omit<TransactionSendOptions, "key"> = {},
   ): Promise<void> {
-    await this.#write(client, (tx) => tx.sendTombstone(topic, key, options));
+    await this.#write(transaction, (tx) => tx.sendTombstone(topic, key, options));
   }
 
   /**
@@ -95,12 +103,14 @@ export class Outbox {
    */
   async relay(quire: Quire, pool: SqlPool, options: RelayOptions = {}): Promise<Relay> {
     if (typeof quire?.transaction !== "function") refuse("quire", "the first argument of relay must be the result of connect");
+    refuseLibrary("relay", pool);
     if (typeof pool?.connect !== "function" || "escapeLiteral" in pool) refuse("pool", "the second argument of relay must be a Pool of pg, not a client");
     return await Relay.start(quire, pool, this.#names, resolveRelayOptions(options));
   }
 
   /** Returns what waits in the outbox, for health checks and alerts. */
   async status(database: SqlClient): Promise<OutboxStatus> {
+    refuseLibrary("status", database);
     const { records } = this.#names;
     const [totals] = await rowsOf<{ pending: string; age: string | null }>(
       database,
@@ -116,29 +126,36 @@ export class Outbox {
 
   /** Deletes an undeliverable record, so that the later ones of its topic go on. Returns false if no undeliverable record has this id. */
   async discard(database: SqlClient, id: string): Promise<boolean> {
+    refuseLibrary("discard", database);
     if (typeof id !== "string" || !/^\d{1,18}$/.test(id)) refuse("id", `id is ${JSON.stringify(id)}; use the id of an undeliverable record from status`);
     return (await rowsOf(database, `DELETE FROM ${this.#names.records} WHERE id = $1 AND retry_at IS NOT NULL RETURNING 1`, [id])).length > 0;
   }
 
   /** The relay sends the record in a transaction, so the same checks apply here, while the application can still roll back. */
-  async #write(client: SqlClient, stage: (tx: Transaction) => void): Promise<void> {
-    if (typeof client?.query !== "function" || "idleCount" in client)
-      refuse("client", "the first argument must be the pg client on which the transaction has begun; a pool would commit the record on its own");
+  async #write(transaction: SqlTransaction, stage: (tx: Transaction) => void): Promise<void> {
+    const sql = statementRunner(transaction);
     const tx = new Transaction();
     stage(tx);
     for (const record of tx.records) checkSize(record);
     const validation = tx.validated();
-    // A caller that does not wait may end its transaction during an asynchronous validation. The row would then commit on its own.
-    const [[current]] = validation === undefined ? [[]] : await Promise.all([rowsOf<{ id: string }>(client, "SELECT txid_current()::text AS id"), validation]);
+    // The row would commit on its own if the transaction has ended. A caller that does not wait may end it during an asynchronous validation, and some
+    // libraries still run statements during or after their rollback. Two statements see the same id only within one transaction.
+    const mayHaveEnded = validation !== undefined || sql.isLibrary;
+    const [[current]] = mayHaveEnded ? await Promise.all([sql.rows("SELECT txid_current()::text AS id", []), validation]) : [[]];
     for (const { topic, request } of tx.records) {
       if (request.partition !== undefined) checkNumber("partition", request.partition, PARTITION);
-      if ((await rowsOf(client, this.#insert, [...rowValues(topic, request), current?.id ?? null])).length > 0) continue;
+      if ((await sql.rows(this.#insert, [...rowValues(topic, request), current?.id ?? null])).length > 0) continue;
       throw new QuireError(
         "INVALID_TRANSACTION",
-        "the record is not written, because no SQL transaction has lasted until the end of its validation; call send after BEGIN, and await it before COMMIT",
+        "the record is not written, because its SQL transaction has ended or never began; call send after BEGIN, and await it before COMMIT",
       );
     }
   }
+}
+
+function refuseLibrary(method: string, database: unknown): void {
+  const library = libraryOf(database);
+  if (library !== undefined) refuse("pool", `${method} cannot use ${library.name}; pass a Pool of pg for the same database`);
 }
 
 /** The client may not know the topic's limit, and a record that the relay cannot deliver must be refused here. The usual limit therefore applies to all topics. */

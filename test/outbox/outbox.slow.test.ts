@@ -74,6 +74,25 @@ test("serializable writers do not conflict, and their records are in the order o
   assert.deepEqual(await scene.values(), ["first", "committed before", "written before, committed after"]);
 });
 
+test("job ids count within a delivery, across deliveries, and against direct sends", { skip }, async (context) => {
+  const scene = await create(context, 5);
+  const { outbox, topic } = scene;
+  await topic.queue("shop").create();
+  for (const jobId of ["a", "b", "c"]) await topic.send(jobId, { jobId, unique: true });
+  await scene.commit(async (client) => {
+    for (const jobId of ["a", "b", "c"]) await outbox.send(client, topic, "skipped", { jobId, unique: true });
+    for (let version = 1; version <= 400; version++) await outbox.send(client, topic, version, { jobId: "d", replace: true });
+  });
+
+  await scene.relay({ recordsMax: 300 });
+  await scene.untilPending(0);
+
+  const values: unknown[] = [];
+  await using _ = await topic.work("shop", (value) => values.push(value));
+  await cluster.clock.advance("1 second");
+  assert.deepEqual([values.sort(), scene.errors], [[400, "a", "b", "c"], []]);
+});
+
 const STEPS: Record<string, Step> = {
   "after it has drawn a ticket": { when: "before", statement: OPEN },
   "after it has opened a delivery": { when: "after", statement: OPEN },

@@ -35,7 +35,7 @@ test("committed records arrive with all their parts, and those of a rollback do 
   await scene.commit((client) => outbox.send(client, topic, "rolled back"), "ROLLBACK");
   await scene.commit(async (client) => {
     await assert.rejects(outbox.send(client, topic, "x".repeat(3_000_000)), { reason: "RECORD_TOO_LARGE" });
-    await assert.rejects(outbox.send(client, topic, "x", { jobId: "a" } as object), { reason: "INVALID_SETTING" });
+    await assert.rejects(outbox.send(client, topic, "x", { children: [] } as object), { reason: "INVALID_SETTING" });
     await assert.rejects(outbox.send(client, topic, "x", { partition: -1 }), { reason: "INVALID_SETTING" });
     await outbox.send(client, topic, "tea", { key: "k", headers, partition: 2, timestampMs: 1_234, priority: 7 });
     await outbox.send(client, topic, "", { partition: 2, timestampMs: 1_235 });
@@ -136,3 +136,15 @@ for (const [what, config] of Object.entries(DRIVERS)) {
       assert.deepEqual([record.keyBytes, record.headers, record.timestampMs], [content, headers, 1_234]);
   });
 }
+
+test("a row of a later format is undeliverable, because its options may be unknown", { skip }, async (context) => {
+  const scene = await create(context);
+  await scene.write([1]);
+  await pool.query(`UPDATE ${scene.name} SET headers = '{"format": 3, "headers": []}'`);
+
+  await scene.relay();
+  await until(async () => scene.errors.length > 0 || (await scene.outbox.status(pool)).pending === 0);
+
+  assert.match(String(scene.errors[0]), /the row has format 3, .*upgrade the relay/);
+  assert.deepEqual(await scene.values(), []);
+});
