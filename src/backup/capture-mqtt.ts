@@ -5,10 +5,10 @@ import { MQTT_PARTITIONS } from "../base/topics/coordinator-topic.js";
 import type { BackupCalls, BackupPartition } from "../client/backup/backup-calls.js";
 import type { Quire } from "../client/index.js";
 import { placesOf } from "./capture.js";
-import { sha256 } from "./document.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { type CoordinatorBackup, type MqttBackup, mqttKey, type RetainedBackup, type SavedFile } from "./manifest.js";
 import type { CopyRun } from "./partition-copy.js";
+import { saveFile } from "./save-file.js";
 
 type Run = CopyRun & { readonly calls: BackupCalls };
 
@@ -53,7 +53,7 @@ async function saveRetained(run: Run, place: BackupPartition): Promise<RetainedB
     messages += recordCount;
     bytes += records.length;
     if (bytes === 0 || (hasMore && bytes < FILE_BYTES)) continue;
-    files.push(await save(run, Buffer.concat(parts.splice(0))));
+    files.push(await saveFile(run, mqttKey, Buffer.concat(parts.splice(0))));
     bytes = 0;
   }
   return { offset: before?.open[0]?.from ?? before?.endOffset ?? 0, messages, files };
@@ -65,7 +65,7 @@ async function saveSessions(run: Run, coordinator: number, attempt = 1): Promise
     for (let pageToken = ""; ; ) {
       run.signal.throwIfAborted();
       const { page, nextPageToken, sessions, topicIds } = await run.calls.mqtt.exportSessions({ coordinator, pageToken });
-      if (page !== "") files.push(await save(run, Buffer.from(page)));
+      if (page !== "") files.push(await saveFile(run, mqttKey, Buffer.from(page)));
       if (nextPageToken === "") return { sessions, topicIds: files.length > 0 ? topicIds : [], files };
       pageToken = nextPageToken;
     }
@@ -73,12 +73,4 @@ async function saveSessions(run: Run, coordinator: number, attempt = 1): Promise
     if (attempt === EXPORTS_MAX || !(thrown instanceof QuireError && thrown.reason === "PRECONDITION_FAILED")) throw thrown;
     return await saveSessions(run, coordinator, attempt + 1);
   }
-}
-
-async function save(run: Run, content: Buffer): Promise<SavedFile> {
-  const file = { sha256: sha256(content), bytes: content.length };
-  if (run.sizes.get(mqttKey(file)) === file.bytes) return file;
-  await run.store.put(mqttKey(file), content);
-  run.advance(0, file.bytes);
-  return file;
 }

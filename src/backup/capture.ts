@@ -1,16 +1,19 @@
 /** Captures a consistent state of a cluster: everything of a backup but the records. README.md explains the order of the steps. */
+
 import { QuireError } from "../base/errors.js";
 import { backupLimits } from "../base/limits.js";
+import { flowLimits } from "../base/queues/flow-link.js";
 import { systemClock } from "../base/system-ports.js";
 import type { BackupCalls, BackupPartition, CapturedPartition, FinishedJobs, RawQueue } from "../client/backup/backup-calls.js";
 import type { TopicDescription } from "../client/index.js";
+import type { DetailsCapture } from "./capture-details.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { captureKafkaOffsets, type KafkaOffsets } from "./kafka-offsets.js";
-import { chainName, type GroupOffset, type QueueBackup } from "./manifest.js";
+import { chainName, type DetailsFile, type GroupOffset, type QueueBackup } from "./manifest.js";
 
 export interface CapturedTopic {
   readonly description: TopicDescription;
-  readonly partitions: readonly (CapturedPartition & { readonly kafkaGroups: readonly GroupOffset[] })[];
+  readonly partitions: readonly (CapturedPartition & { readonly kafkaGroups: readonly GroupOffset[]; readonly details: readonly DetailsFile[] })[];
   readonly queues: readonly QueueBackup[];
 }
 
@@ -27,28 +30,38 @@ export interface Capture {
 /** The longest pause of each attempt. The first is short, because commits wait this long if the backup dies. */
 const PAUSES_MS = [2_000, 5_000, backupLimits.pauseMsMax, backupLimits.pauseMsMax];
 const CALLS_AT_ONCE = 32;
+const SLOW_FLOWS = `the capture took more than ${flowLimits.keptMsMin / 1_000} s, so flows that advanced meanwhile may fail after a restore; back up again, or choose fewer topics`;
 const EARLY_OFFSETS = "the offsets of Kafka's groups were read before the pause of commits, so transactional consumers may repeat records after a restore";
 
 export const placesOf = ({ name, topicId, partitions }: Pick<TopicDescription, "name" | "topicId" | "partitions">): BackupPartition[] =>
   Array.from({ length: partitions }, (_, partition) => ({ topic: name, topicId, partition }));
 
 /** @throws QuireError NOT_READY if commits have disturbed every attempt; TOPIC_NOT_FOUND and GROUP_NOT_FOUND after a deletion during the capture */
-export async function capture(calls: BackupCalls, isWanted: (topic: string) => boolean): Promise<Capture> {
+export async function capture(calls: BackupCalls, isWanted: (topic: string) => boolean, details?: DetailsCapture): Promise<Capture> {
   const list = async (): Promise<TopicDescription[]> => (await calls.topics()).filter(({ name }) => isWanted(name));
   // The rehearsal finds the leaders and wakes idle partitions. No commit must wait for that, or for a partition that is unavailable.
   const rehearsed = await list();
-  let needsPause = hasTransactions((await calls.capture(rehearsed.flatMap(placesOf))).partitions);
+  const places = rehearsed.flatMap(placesOf);
+  const { partitions: seen } = await calls.capture(places);
+  let needsPause = hasTransactions(seen);
+  await details?.pass(places, seen);
   const early = needsPause ? await captureKafkaOffsets(calls, rehearsed) : undefined;
   for (const [attempt, pauseMs] of PAUSES_MS.entries()) {
+    const isLast = attempt === PAUSES_MS.length - 1;
     // Each of Kafka's groups takes a call, so many of them fit into no pause. Older offsets are better than no backup.
-    const kafka = attempt === PAUSES_MS.length - 1 ? early : undefined;
+    const kafka = isLast ? early : undefined;
+    // The first pass may have taken long, and no commit must wait for the changes since.
+    await details?.pass(places, seen);
     const beganMs = systemClock.wallMs();
     const token = needsPause ? await calls.pauseCommits(pauseMs) : undefined;
-    const [outcome] = await Promise.allSettled([captureOnce(calls, list, kafka)]);
+    const [outcome] = await Promise.allSettled([captureOnce(calls, list, kafka, details)]);
     const isUndisturbed = token !== undefined && (await calls.resumeCommits(token));
     if (outcome.status === "rejected") throw outcome.reason;
     needsPause ||= hasTransactions(outcome.value.topics.flatMap(({ partitions }) => partitions));
-    if (isUndisturbed || !needsPause) return { ...outcome.value, beganMs, pausedMs: needsPause ? systemClock.wallMs() - beganMs : 0 };
+    const tookMs = systemClock.wallMs() - beganMs;
+    const mayLackEnds = details?.hasFlows === true && tookMs >= flowLimits.keptMsMin;
+    if ((needsPause && !isUndisturbed) || (mayLackEnds && !isLast)) continue;
+    return { ...outcome.value, beganMs, pausedMs: needsPause ? tookMs : 0, warnings: outcome.value.warnings.concat(mayLackEnds ? SLOW_FLOWS : []) };
   }
   const causes = `an election, another backup, or more than ${backupLimits.pauseMsMax / 1_000} s for all partitions`;
   throw new QuireError("NOT_READY", `transactions were committed during ${PAUSES_MS.length} captures, because of ${causes}; try again, or choose fewer topics`);
@@ -56,11 +69,17 @@ export async function capture(calls: BackupCalls, isWanted: (topic: string) => b
 
 const hasTransactions = (partitions: readonly CapturedPartition[]): boolean => partitions.some((partition) => partition.hasTransactions);
 
-async function captureOnce(calls: BackupCalls, list: () => Promise<TopicDescription[]>, early?: KafkaOffsets): Promise<Omit<Capture, "beganMs" | "pausedMs">> {
+async function captureOnce(
+  calls: BackupCalls,
+  list: () => Promise<TopicDescription[]>,
+  early?: KafkaOffsets,
+  details?: DetailsCapture,
+): Promise<Omit<Capture, "beganMs" | "pausedMs">> {
   const known = await list();
   const knownPlaces = known.flatMap(placesOf);
   const [progress, queues, kafka] = await Promise.all([calls.capture(knownPlaces), captureQueues(calls, known), early ?? captureKafkaOffsets(calls, known)]);
   const groups = new Map(knownPlaces.map(({ topicId, partition }, at) => [chainName(topicId, partition), progress.partitions[at]?.groups]));
+  await details?.pass(knownPlaces, progress.partitions);
   // A handler may have written to a topic or partition that is newer than the first list, such as the topic for the first dead letter.
   const topics = await list();
   const places = topics.flatMap(placesOf);
@@ -73,7 +92,7 @@ async function captureOnce(calls: BackupCalls, list: () => Promise<TopicDescript
         const chain = chainName(description.topicId, at);
         // Kafka's clients may commit an offset beyond the end.
         const kafkaGroups = (kafka.offsets.get(chain) ?? []).map(({ group, offset }) => ({ group, offset: Math.min(offset, partition.endOffset) }));
-        return { ...partition, groups: groups.get(chain) ?? [], kafkaGroups };
+        return { ...partition, groups: groups.get(chain) ?? [], kafkaGroups, details: details?.filesOf(chain) ?? [] };
       }),
       queues: queues.get(description.topicId) ?? [],
     })),

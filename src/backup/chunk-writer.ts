@@ -1,5 +1,7 @@
 import { sumOf } from "../base/algorithms/sum-of.js";
+import { linkedTopics } from "../base/queues/flow-link.js";
 import { batchEnd } from "../base/records/copied-batch.js";
+import { jobsOf, usesJobFeatures } from "../broker/formats/copied-jobs.js";
 import { encodeChunk, type StoredBatch } from "../client/backup/chunk-codec.js";
 import type { Store } from "../object-store/store.js";
 import { sha256 } from "./document.js";
@@ -28,7 +30,9 @@ export class ChunkWriter {
     const last = batches.at(-1);
     if (last === undefined) return;
     const part = encodeChunk(batches);
-    const { bytes = 0, records = 0, acceptedMsMax = 0, hasTransactions = false, hasHidden } = this.#summary ?? {};
+    const { bytes = 0, records = 0, acceptedMsMax = 0, hasTransactions = false, hasHidden, hasJobFeatures } = this.#summary ?? {};
+    const jobs = batches.flatMap(({ batch }) => jobsOf(batch).filter(usesJobFeatures));
+    const linked = new Set([...(this.#summary?.linkedTopics ?? []), ...linkedTopics(jobs.flatMap(({ flow }) => flow ?? []))]);
     this.#parts.push(part);
     this.#summary = {
       bytes: bytes + part.length,
@@ -36,6 +40,8 @@ export class ChunkWriter {
       acceptedMsMax: batches.reduce((latest, { acceptedMs }) => Math.max(latest, acceptedMs), acceptedMsMax),
       hasTransactions: hasTransactions || batches.some(({ producerId }) => producerId !== 0),
       ...((hasHidden || batches.some(({ batch }) => batch.hidden)) && { hasHidden: true }),
+      ...((hasJobFeatures || jobs.length > 0) && { hasJobFeatures: true }),
+      ...(linked.size > 0 && { linkedTopics: [...linked] }),
       last: { offset: batchEnd(last.batch) - 1, term: last.term, acceptedMs: last.acceptedMs },
     };
   }

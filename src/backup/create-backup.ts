@@ -1,4 +1,5 @@
 /** Makes a backup: captures the cluster, copies the records that the destination lacks, and writes the manifest. */
+
 import { sumOf } from "../base/algorithms/sum-of.js";
 import { QuireError } from "../base/errors.js";
 import { MIB } from "../base/limits.js";
@@ -7,9 +8,11 @@ import type { BackupCalls, RawSchedule } from "../client/backup/backup-calls.js"
 import type { Quire } from "../client/index.js";
 import { type Capture, capture } from "./capture.js";
 import { type CapturedAmqp, captureAmqp } from "./capture-amqp.js";
+import { DetailsCapture } from "./capture-details.js";
 import { captureMqtt } from "./capture-mqtt.js";
 import type { Destination } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
+import { cutFlowWarnings, savedTopic } from "./job-features.js";
 import {
   type AccessBackup,
   type Chains,
@@ -74,9 +77,10 @@ export async function createBackup(quire: Quire, destination: Destination, optio
     // The id decides which backup is the newest, even if the clock was set back.
     const id = idOf(Math.max(captured.timeMs, newest === undefined ? 0 : timeOf(newest) + 1));
     const manifest = { id, clusterId: quire.clusterId, timeMs: captured.timeMs, writtenBytes: run.writtenBytes, topics, access, amqp: amqp.objects, mqtt };
+    const cutFlows = options.topics.length === 0 ? [] : cutFlowWarnings(topics.map(savedTopic));
     checkLock();
     await destination.commit(manifest);
-    return { manifest, pausedMs: captured.pausedMs, warnings: [...run.warnings, ...captured.warnings, ...amqp.warnings] };
+    return { manifest, pausedMs: captured.pausedMs, warnings: [...run.warnings, ...captured.warnings, ...amqp.warnings, ...cutFlows] };
   });
 }
 
@@ -148,7 +152,7 @@ class BackupRun implements CopyRun {
   async #attempt(isWanted: (topic: string) => boolean, quire: Quire, isLast: boolean): Promise<Copied | undefined> {
     try {
       const mqtt = await captureMqtt(quire, this, isWanted);
-      const captured = await capture(this.calls, isWanted);
+      const captured = await capture(this.calls, isWanted, new DetailsCapture(this));
       // A change of the mappings moves retained messages, perhaps into a partition that was already read.
       if (mqtt !== undefined && mqtt.version !== (await quire.mqtt().mappings()).version) {
         if (isLast) throw new QuireError("NOT_READY", `the MQTT mappings were changed during the last of ${CAPTURES_MAX} captures; try again`);
@@ -181,7 +185,10 @@ class BackupRun implements CopyRun {
     return {
       topics: topics.map(({ description: { name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs }, queues, partitions }, at) => ({
         ...{ name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs, queues },
-        partitions: (copies[at] ?? []).map((copy, n) => ({ ...(copied.get(copy) as PartitionBackup), kafkaGroups: partitions[n]?.kafkaGroups ?? [] })),
+        partitions: (copies[at] ?? []).map((copy, n) => {
+          const { kafkaGroups = [], details = [] } = partitions[n] ?? {};
+          return { ...(copied.get(copy) as PartitionBackup), kafkaGroups, ...(details.length > 0 && { details }) };
+        }),
         schedules: schedules.filter(({ topic }) => topic === name).map(scheduleBackup),
         ...(amqp.queues.has(name) && { amqpQueues: amqp.queues.get(name) }),
       })),

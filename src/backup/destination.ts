@@ -2,6 +2,7 @@ import { QuireError } from "../base/errors.js";
 import { decodeChunk, type StoredBatch } from "../client/backup/chunk-codec.js";
 import type { Store } from "../object-store/store.js";
 import { decodeDocument, encodeDocument, sha256 } from "./document.js";
+import { hasJobFeatures, savedTopic } from "./job-features.js";
 import { type Chain, type Chains, type Chunk, type Manifest, type SavedFile, timeOf } from "./manifest.js";
 
 const OWNER = "cluster.jsonl";
@@ -55,7 +56,12 @@ export class Destination {
     const hasHidden = manifest.topics.some(({ partitions }) => partitions.some(({ chain, tail }) => anyHidden(chain.chunks) || anyHidden(tail)));
     await this.store.put(
       manifestKey(manifest.id),
-      encodeDocument(manifest, { hasHidden, hasAmqp: manifest.amqp !== undefined, hasMqtt: manifest.mqtt !== undefined }),
+      encodeDocument(manifest, {
+        hasHidden,
+        hasAmqp: manifest.amqp !== undefined,
+        hasMqtt: manifest.mqtt !== undefined,
+        hasJobFeatures: manifest.topics.map(savedTopic).some(hasJobFeatures),
+      }),
     );
     await this.store.delete(UNFINISHED);
   }
@@ -72,7 +78,8 @@ export class Destination {
 
   noteUnfinished(chains: Chains): Promise<void> {
     const hasHidden = [...chains.values()].some(({ chunks }) => anyHidden(chunks));
-    return this.store.put(UNFINISHED, encodeDocument({ chains: [...chains] }, { hasHidden }));
+    const hasFeatures = [...chains.values()].some(({ chunks }) => chunks.some((chunk) => chunk.hasJobFeatures));
+    return this.store.put(UNFINISHED, encodeDocument({ chains: [...chains] }, { hasHidden, hasJobFeatures: hasFeatures }));
   }
 
   /** Returns the size of every chunk, by its key. */

@@ -9,26 +9,27 @@ const HIDDEN_FORMAT = 2;
 const AMQP_FORMAT = 3;
 /** The format of a manifest with MQTT. An earlier release would restore no sessions, and its `prune` would delete their files. */
 const MQTT_FORMAT = 4;
+/** The format of a file with the job features of level 9. An earlier release would lose results and settings, and leave flows stuck. */
+const JOBS_FORMAT = 5;
 
 export const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
 
 /** @throws QuireError UNSUPPORTED if the content is longer than a string can be */
-export function encodeDocument(content: object, { hasHidden = false, hasAmqp = false, hasMqtt = false } = {}): Buffer {
+export function encodeDocument(content: object, { hasHidden = false, hasAmqp = false, hasMqtt = false, hasJobFeatures = false } = {}): Buffer {
   const line = lineOf(content);
-  return Buffer.concat([
-    Buffer.from(`${JSON.stringify({ format: hasMqtt ? MQTT_FORMAT : hasAmqp ? AMQP_FORMAT : hasHidden ? HIDDEN_FORMAT : FORMAT, sha256: sha256(line) })}\n`),
-    line,
-  ]);
+  const format = hasJobFeatures ? JOBS_FORMAT : hasMqtt ? MQTT_FORMAT : hasAmqp ? AMQP_FORMAT : hasHidden ? HIDDEN_FORMAT : FORMAT;
+  return Buffer.concat([Buffer.from(`${JSON.stringify({ format, sha256: sha256(line) })}\n`), line]);
 }
 
 /** @param name names the file in errors @throws QuireError BACKUP_DAMAGED; UNSUPPORTED for the format of a newer release */
 export function decodeDocument<Content>(name: string, bytes: Buffer): Content {
   const line = bytes.subarray(bytes.indexOf("\n") + 1);
   const { format, sha256: stated } = (parse(bytes.subarray(0, bytes.length - line.length)) ?? {}) as { format?: unknown; sha256?: unknown };
-  if (typeof format === "number" && format > MQTT_FORMAT) {
-    throw new QuireError("UNSUPPORTED", `${name} has format ${format}, and this release knows formats up to ${MQTT_FORMAT}; use the release that wrote it`);
+  if (typeof format === "number" && format > JOBS_FORMAT) {
+    throw new QuireError("UNSUPPORTED", `${name} has format ${format}, and this release knows formats up to ${JOBS_FORMAT}; use the release that wrote it`);
   }
-  const content = [FORMAT, HIDDEN_FORMAT, AMQP_FORMAT, MQTT_FORMAT].includes(format as number) && stated === sha256(line) ? parse(line) : undefined;
+  const content =
+    [FORMAT, HIDDEN_FORMAT, AMQP_FORMAT, MQTT_FORMAT, JOBS_FORMAT].includes(format as number) && stated === sha256(line) ? parse(line) : undefined;
   if (typeof content === "object" && content !== null) return content as Content;
   throw new QuireError("BACKUP_DAMAGED", `${name} does not match its checksum; replace it with a good copy, or delete it`);
 }

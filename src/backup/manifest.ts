@@ -13,6 +13,11 @@ export interface SavedFile {
   readonly bytes: number;
 }
 
+/** A page of `ExportJobDetails`. */
+export interface DetailsFile extends SavedFile {
+  readonly linkedTopics: readonly string[];
+}
+
 /** A file with the batches of a range of offsets. Its first batch may begin before `from`. */
 export interface Chunk extends Range, SavedFile {
   readonly records: number;
@@ -21,6 +26,10 @@ export interface Chunk extends Range, SavedFile {
   readonly hasTransactions: boolean;
   /** Set if it has records that compaction keeps only for queue groups. */
   readonly hasHidden?: true;
+  /** Set if it has flows, unique or replacing jobs, or jobs with their own retries. From format 5 on, like the next field. */
+  readonly hasJobFeatures?: true;
+  /** The topics of the parents and children of its jobs. */
+  readonly linkedTopics?: readonly string[];
   /** The last batch, by which the next backup recognizes that the partition still has the same history. */
   readonly last: { readonly offset: number; readonly term: number; readonly acceptedMs: number };
 }
@@ -60,6 +69,8 @@ export interface PartitionBackup {
   readonly groups: readonly GroupOffset[];
   /** The offsets of Kafka's groups, at most `endOffset`. Their ids are any text. Absent in older backups. */
   readonly kafkaGroups?: readonly GroupOffset[];
+  /** In the order in which they must be imported. From format 5 on. */
+  readonly details?: readonly DetailsFile[];
 }
 
 export interface QueueBackup extends Pick<RawQueue, "group" | "settings"> {
@@ -146,7 +157,7 @@ export interface Manifest {
   readonly access?: AccessBackup | undefined;
   /** From format 3 on. */
   readonly amqp?: AmqpBackup | undefined;
-  /** Present exactly in format 4. */
+  /** From format 4 on. */
   readonly mqtt?: MqttBackup | undefined;
 }
 
@@ -161,6 +172,11 @@ export const chunkKey = (chain: string, { from, to, sha256 }: Pick<Chunk, "from"
 
 export const mqttKey = ({ bytes, sha256 }: SavedFile): string => chunkKey("mqtt", { from: 0, to: bytes, sha256 });
 
+export const detailsKey = ({ bytes, sha256 }: SavedFile): string => chunkKey("jobs", { from: 0, to: bytes, sha256 });
+
+export const detailsFilesOf = ({ partitions }: { readonly partitions: readonly Pick<PartitionBackup, "details">[] }): DetailsFile[] =>
+  partitions.flatMap(({ details = [] }) => details);
+
 export const mqttFilesOf = (topics: readonly MqttTopicBackup[] = [], coordinators: Iterable<CoordinatorBackup> = []): SavedFile[] =>
   [...topics.flatMap(({ retained }) => retained), ...coordinators].flatMap(({ files }) => files);
 
@@ -170,6 +186,7 @@ export const filesOf = ({ topics, mqtt }: Manifest): Map<string, SavedFile> =>
     ...topics.flatMap(({ topicId, partitions }) =>
       partitions.flatMap((partition, at) => chunksOf(partition).map((chunk) => [chunkKey(chainName(topicId, at), chunk), chunk] as const)),
     ),
+    ...topics.flatMap(detailsFilesOf).map((file) => [detailsKey(file), file] as const),
     ...mqttFilesOf(mqtt?.topics, mqtt?.coordinators).map((file) => [mqttKey(file), file] as const),
   ]);
 

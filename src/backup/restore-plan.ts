@@ -7,12 +7,14 @@ import { QuireError } from "../base/errors.js";
 import { AMQP_LEVEL, FILTERS_LEVEL, JOB_FEATURES_LEVEL, KAFKA_LEVEL, MQTT_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
 import { checkTopicName } from "../base/names.js";
 import { RESTORE_ORIGIN_PREFIX } from "../base/records/copied-batch.js";
+import { jobFeaturesNotEnabled } from "../base/refusals.js";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../client/index.js";
 import type { Destination } from "./destination.js";
 import { sha256 } from "./document.js";
 import { forEachLimited } from "./for-each-limited.js";
+import { cutFlowWarnings, hasFeaturesInGroups, hasFeaturesInRecords } from "./job-features.js";
 import { kafkaGroupsOf, kafkaGroupText } from "./kafka-offsets.js";
-import { type AccessBackup, chainName, chunkKey, mqttFilesOf, mqttKey, type SavedFile } from "./manifest.js";
+import { type AccessBackup, chainName, chunkKey, detailsFilesOf, detailsKey, mqttFilesOf, mqttKey, type SavedFile } from "./manifest.js";
 import { Milestone } from "./milestones.js";
 import { namePatterns } from "./name-patterns.js";
 import { hasMqtt, type MqttPlan, planMqtt } from "./plan-mqtt.js";
@@ -53,6 +55,7 @@ export interface RestorePlan {
   readonly access: AccessBackup | undefined;
   readonly amqp?: AmqpPlan;
   readonly mqtt?: MqttPlan;
+  readonly warnings?: readonly string[];
 }
 
 interface Inspected extends Pick<PlannedTopic, "action" | "milestones"> {
@@ -98,11 +101,14 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   await checkKafkaGroups(quire, topics);
   await checkHiddenJobs(quire, topics);
   await checkFilters(quire, topics);
+  await checkJobFeatures(quire, topics);
+  for (const file of topics.flatMap(({ source }) => detailsFilesOf(source))) checkFile(detailsKey(file), file);
+  const warnings = cutFlowWarnings(sources);
   const needsAccess = choices.access && choices.topics.length === 0 && !topics.some(({ milestones }) => milestones.includes(Milestone.access));
   const amqp = await amqpToRestore(quire, point, topics, choices);
   const mqtt = choices.groups ? await mqttToRestore(quire, point, topics) : undefined;
   for (const file of mqttFilesOf(mqtt?.retained, mqtt?.coordinators.values())) checkFile(mqttKey(file), file);
-  return { point, topics, groups: choices.groups, access: needsAccess ? point.access : undefined, ...(amqp && { amqp }), ...(mqtt && { mqtt }) };
+  return { point, topics, groups: choices.groups, access: needsAccess ? point.access : undefined, ...(amqp && { amqp }), ...(mqtt && { mqtt }), warnings };
 }
 
 async function mqttToRestore(quire: Quire, { mqtt }: RestorePoint, topics: readonly PlannedTopic[]): Promise<MqttPlan | undefined> {
@@ -145,7 +151,7 @@ const withoutGroups = (topic: TopicPoint): TopicPoint => ({
   queues: [],
   amqpQueues: [],
   schedules: [],
-  partitions: topic.partitions.map((partition) => ({ ...partition, groups: [], kafkaGroups: [] })),
+  partitions: topic.partitions.map((partition) => ({ ...partition, groups: [], kafkaGroups: [], details: [] })),
 });
 
 /** With fewer replicas, the quorums become majorities. */
@@ -259,4 +265,15 @@ async function checkLevel(quire: Quire, level: number, subject: string): Promise
 async function checkHiddenJobs(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
   const found = topics.find(({ source }) => source.queues.length > 0 && source.partitions.some(({ chunks }) => chunks.some(({ hasHidden }) => hasHidden)));
   if (found !== undefined) await checkLevel(quire, WHOLE_COPIES_LEVEL, `${found.source.name} has jobs whose records compaction has replaced, which need`);
+}
+
+async function checkJobFeatures(quire: Quire, topics: readonly PlannedTopic[]): Promise<void> {
+  const sources = topics.map(({ source }) => source);
+  const [inRecords, inGroups] = [sources.find(hasFeaturesInRecords), sources.find(hasFeaturesInGroups)];
+  const { featureLevel } = await quire.backupCalls();
+  if (inRecords !== undefined && featureLevel < JOB_FEATURES_LEVEL) {
+    throw jobFeaturesNotEnabled(featureLevel, `${inRecords.name} has flows, unique or replacing jobs, or jobs with their own retries, which`);
+  }
+  if (inGroups !== undefined)
+    await checkLevel(quire, JOB_FEATURES_LEVEL, `${inGroups.name} has kept results, rescheduled jobs or limits for each tenant, which need`);
 }

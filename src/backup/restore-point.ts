@@ -22,7 +22,7 @@ export interface PointChunk extends Chunk {
   readonly usedTo?: number;
 }
 
-export interface PartitionPoint extends Pick<PartitionBackup, "startOffset" | "endOffset" | "carried" | "groups" | "kafkaGroups"> {
+export interface PartitionPoint extends Pick<PartitionBackup, "startOffset" | "endOffset" | "carried" | "groups" | "kafkaGroups" | "details"> {
   /** They may overlap, and reach beyond `endOffset`. */
   readonly chunks: readonly PointChunk[];
   readonly omitted: readonly Range[];

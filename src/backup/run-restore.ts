@@ -1,15 +1,18 @@
 /** Carries out the plan of a restore. Every step can be repeated, so the same command continues after an interruption. README.md explains the order. */
+
 import { sumOf } from "../base/algorithms/sum-of.js";
 import { QuireError } from "../base/errors.js";
 import { WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
+import type { RenameTopic } from "../base/queues/flow-link.js";
 import { QUEUE_NUMBERS } from "../base/queues/queue-settings.js";
 import type { BackupCalls, RawQueue, RawSchedule } from "../client/backup/backup-calls.js";
 import type { CopyWriter } from "../client/copy/copy-writer.js";
 import type { Quire } from "../client/index.js";
 import type { Destination } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
+import { linkNames } from "./job-features.js";
 import { restoreKafkaOffsets } from "./kafka-offsets.js";
-import { chainName, type QueueBackup } from "./manifest.js";
+import { chainName, detailsKey, type QueueBackup } from "./manifest.js";
 import { addMilestone, Milestone } from "./milestones.js";
 import { restorableJobs } from "./restorable-jobs.js";
 import { restoreAccess } from "./restore-access.js";
@@ -39,7 +42,8 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
     doneBytes += bytes;
     onProgress?.(doneBytes / totalBytes, doneBytes);
   };
-  const topics = plan.topics.map((topic) => new TopicRestore(quire, calls, plan, topic));
+  const names = new Map(plan.topics.map(({ source, name }) => [source.name, name]));
+  const topics = plan.topics.map((topic) => new TopicRestore(quire, calls, { ...plan, rename: linkNames(names, topic.source.name) }, topic));
   for (const stage of deadLetterTopicsFirst(topics)) {
     await forEachLimited(stage, PARTITIONS_AT_ONCE, (topic) => topic.chooseJobs({ destination, signal }));
     await forEachLimited(stage, CALLS_AT_ONCE, (topic) => topic.begin(signal));
@@ -48,6 +52,7 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
       topic.fill({ destination, point: plan.point, signal, advance, dropsHidden: !isWhole }, at),
     );
   }
+  await forEachLimited(topics, PARTITIONS_AT_ONCE, (topic) => topic.addDetails({ destination, signal }));
   for (const topic of topics) await topic.setOffsets(signal);
   await restoreKafkaOffsets(calls, plan.topics, signal);
   if (plan.mqtt !== undefined) for (const warning of await restoreMqtt(quire, destination, plan.mqtt, signal)) onWarning?.(warning);
@@ -75,16 +80,20 @@ function* deadLetterTopicsFirst(topics: readonly TopicRestore[]): Generator<read
   }
 }
 
+interface TopicPlan extends RestorePlan {
+  readonly rename: RenameTopic;
+}
+
 class TopicRestore {
   readonly planned: PlannedTopic;
   readonly #quire: Quire;
   readonly #calls: BackupCalls;
-  readonly #plan: RestorePlan;
+  readonly #plan: TopicPlan;
   /** Undefined for a partition that is complete, and has got further records since. */
   readonly #writers: (CopyWriter | undefined)[] = [];
   readonly #queues: QueueBackup[] = [];
 
-  constructor(quire: Quire, calls: BackupCalls, plan: RestorePlan, planned: PlannedTopic) {
+  constructor(quire: Quire, calls: BackupCalls, plan: TopicPlan, planned: PlannedTopic) {
     this.planned = planned;
     this.#quire = quire;
     this.#calls = calls;
@@ -131,12 +140,25 @@ class TopicRestore {
     const { name, source } = this.planned;
     const [partition, writer] = [source.partitions[at], this.#writers[at]];
     if (partition === undefined || writer === undefined) return;
-    await restorePartition(run, chainName(source.topicId, at), partition, writer);
+    await restorePartition({ ...run, rename: this.#plan.rename }, chainName(source.topicId, at), partition, writer);
     const { carried, startOffset } = partition;
     // The first batch may have records that were trimmed. A trim would also discard the jobs among carried records.
     if (carried.length === 0 && writer.logStartOffset < startOffset) return void (await this.#quire.topic(name).trim(at, startOffset));
     // Readers must not get carried records, which could bring back a deleted key. One call for each chunk keeps the calls short.
     for (const end of [...carried.map(({ to }) => Math.min(to, startOffset)), startOffset]) await writer.expire(end, { signal: run.signal });
+  }
+
+  /** All topics must have their records, because an imported child reports to its parent at once. */
+  async addDetails({ destination, signal }: Pick<RestoreRun, "destination" | "signal">): Promise<void> {
+    const { name: topic, source } = this.planned;
+    const groups = source.queues.map(({ group }) => group);
+    await forEachLimited(source.partitions.entries(), PARTITIONS_AT_ONCE, async ([partition, { details: files = [] }]) => {
+      for (const file of files) {
+        signal.throwIfAborted();
+        const details = await destination.content(detailsKey(file), file);
+        await this.#calls.importDetails({ topic, topicId: "", partition }, { ...file, details }, groups, this.#plan.rename);
+      }
+    });
   }
 
   /** Leaves the offsets alone that a group has already, so that a repeated restore moves no group back. */

@@ -353,6 +353,9 @@ export const backupLimits = {
   rangesAtOnce: 10_000,
   deadLettersAtOnce: 500,
   carriedAtOnce: 5_000,
+  /** The size of a page of job details, and the rescheduled jobs of a group in it. */
+  detailsBytes: MIB,
+  movedAtOnce: 2_000,
   /** The size of the batches in one response, unless the first one is larger. */
   exportBytes: MIB,
   /** The unfinished jobs of a restored group before its last finished one. Every 32,768 of them take memory. */

@@ -19,16 +19,33 @@ export interface FollowedGroup {
   readonly mayHoldKeys: boolean;
 }
 
+/** The jobs that may count as done, because the copy has their details. */
+export interface ProgressBound {
+  readonly end: number;
+  /** By group. Absent if the partition has no details, so that any job before `end` may. */
+  readonly finished?: ReadonlyMap<string, readonly Range[]>;
+}
+
 /** A group that has finished all copied jobs needs only its position. The leader of the copy writes nothing if the group is there already. */
-export async function copyFinishedJobs(context: MirrorContext, mirrored: MirroredPartition, groups: ReadonlyMap<string, FollowedGroup>): Promise<void> {
+export async function copyFinishedJobs(
+  context: MirrorContext,
+  mirrored: MirroredPartition,
+  groups: ReadonlyMap<string, FollowedGroup>,
+  bound: ProgressBound,
+): Promise<void> {
   const { writer } = mirrored.partition;
   const { queuePositions } = await mirrored.partition.look(true);
-  const end = writer.endOffset;
+  const end = Math.min(bound.end, writer.endOffset);
   const positions = queuePositions.filter(({ group }) => groups.has(group)).map(({ group, offset }) => ({ group, offset: Math.min(offset, end) }));
   // A job that counts as done can no longer become a dead letter. So dead letters are written first, and no later state of the source is used.
-  const known = new Map<string, readonly Range[]>();
-  for (const position of positions.filter(({ group }) => groups.get(group)?.mayHoldKeys === true)) {
-    const finished = await copyHeldLetters(context, mirrored, position.group, end);
+  const known = new Map(bound.finished);
+  for (const position of positions) {
+    let finished = known.get(position.group);
+    if (groups.get(position.group)?.mayHoldKeys === true) {
+      const now = await copyHeldLetters(context, mirrored, position.group, end);
+      finished = without(now, without(now, finished ?? now));
+    }
+    if (finished === undefined) continue;
     known.set(position.group, finished);
     // A dead letter may have been retried since the position was read.
     position.offset = without([{ from: 0, to: position.offset }], finished)[0]?.from ?? position.offset;

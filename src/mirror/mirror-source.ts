@@ -2,6 +2,7 @@
 
 import type { QuireError } from "../base/errors.js";
 import type { HeldDeadLetter, Range } from "../base/records/copied-batch.js";
+import type { DetailsRequest, JobDetailsPage } from "../client/backup/backup-calls.js";
 import type { CopiedPartition, ReadCopyOptions, ReadRange } from "../client/copy/copier.js";
 import type { GroupPosition } from "../client/copy/group-positions.js";
 import type { QueueDescription, TopicDescription } from "../client/index.js";
@@ -41,6 +42,15 @@ export interface MirrorSource {
   /** Like `FinishedJobsReader.read`. */
   finishedJobs(at: QueuePartition, from: number, options?: { readonly withHeld: boolean }): Promise<JobProgress>;
   readonly groups: MirroredGroups;
+  /** Absent in a source without jobs. */
+  readonly details?: SourceDetails;
+}
+
+interface SourceDetails {
+  /** Returns whether each partition has job details. */
+  exist(partitions: readonly CopiedPartition[]): Promise<readonly boolean[]>;
+  /** Like `BackupCalls.exportDetails`. Its errors name the side. */
+  export(at: CopiedPartition, request: DetailsRequest): AsyncIterable<JobDetailsPage>;
 }
 
 export interface MirroredPosition extends GroupPosition {

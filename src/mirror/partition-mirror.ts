@@ -6,6 +6,7 @@ import type { CopyWriter } from "../client/copy/copy-writer.js";
 import { checkSameHistory, lostRecords } from "./check-same-history.js";
 import { at, type MirrorContext } from "./mirror-context.js";
 import { prepareHiddenJobs } from "./prepare-hidden-jobs.js";
+import { prepareJobFeatures } from "./prepare-job-features.js";
 
 /** The time for which an idle partition waits for records. It then checks that nobody else has written to the copy. */
 const IDLE_MS = 30_000;
@@ -181,7 +182,7 @@ export class PartitionMirror {
     const { copied, findings } = this.#context;
     const { writer } = this;
     if (mayFollowOutage) await checkSameHistory(this.#context, this.#options, writer.endOffset);
-    const storable = await prepareHiddenJobs(this.#context, this.#options, range);
+    const storable = await prepareHiddenJobs(this.#context, this.#options, await prepareJobFeatures(this.#context, range));
     if (this.#options.signal.aborted) return;
     // Another mirror may have copied what the source has deleted.
     if (range.logStartOffset > writer.endOffset) await at("target", writer.findEnd());

@@ -1,14 +1,16 @@
+import { isDeepStrictEqual } from "node:util";
 import { QuireError } from "../base/errors.js";
 import type { QueueDescription } from "../client/index.js";
 import { configureQueue } from "./configure-queue.js";
-import { copyFinishedJobs, type FollowedGroup } from "./copy-finished-jobs.js";
+import type { FollowedGroup } from "./copy-finished-jobs.js";
 import { at, attempt, type MirrorContext } from "./mirror-context.js";
+import { type Configured, copyJobs, TopicJobs } from "./topic-jobs.js";
 import type { TopicMirror } from "./topic-mirror.js";
 
 const DELETED = "was deleted in the source; delete it in the target too, where its unfinished jobs keep retention from deleting records";
 
 /**
- * Copies the queue groups of topics: their settings and their finished jobs. Returns the groups, or undefined if
+ * Copies the queue groups of topics: their settings, their job details and their finished jobs. Returns the groups, or undefined if
  * they cannot be listed.
  *
  * @param previous the last list that was returned
@@ -19,23 +21,25 @@ export async function mirrorQueues(
   previous: readonly QueueDescription[],
 ): Promise<readonly QueueDescription[] | undefined> {
   const { source, target, choice, findings } = context;
+  const running = (): TopicMirror[] => [...topics.values()].filter(({ isRunning }) => isRunning);
   let groups = undefined as readonly QueueDescription[] | undefined;
   let copies: readonly QueueDescription[] = [];
   await attempt(context, "queue groups", async () => {
     const chosen = (await at("source", source.queues())).filter(({ topic, group }) => topics.get(topic)?.isRunning === true && choice.hasGroup(group));
     copies = chosen.length === 0 ? [] : await at("target", target.queues());
     groups = chosen;
-    const subjects = new Set(groups.map(({ topic }) => subjectOf(topic)));
+    const subjects = new Set(groups.length === 0 ? [] : running().map((mirror) => subjectOf(mirror.source.name)));
     findings.forget((subject) => subject.startsWith(subjectOf("")) && !subjects.has(subject));
   });
   if (groups === undefined) return undefined;
   const existing = new Set<string>(groups.map(nameOf));
   for (const gone of previous) if (topics.get(gone.topic)?.isRunning === true && !existing.has(nameOf(gone))) findings.notice(nameOf(gone), DELETED);
   const [groupsByTopic, copiesByTopic] = [byTopic(groups), byTopic(copies)];
-  const follow = (mirror: TopicMirror): Promise<void> =>
-    mirrorTopic(context, mirror, { groups: groupsByTopic.get(mirror.source.name) ?? [], copies: copiesByTopic.get(mirror.copy.name) ?? [] });
-  const mirrors = [...topics.values()].filter((mirror) => groupsByTopic.has(mirror.source.name));
-  await Promise.all(mirrors.map((mirror) => attempt(context, subjectOf(mirror.source.name), () => follow(mirror))));
+  // A topic without groups may have parents whose first worker has not started yet.
+  const all = (existing.size === 0 ? [] : running()).map((mirror) => new TopicJobs(context, mirror, subjectOf(mirror.source.name)));
+  const follow = (mirror: TopicMirror): Promise<Configured> =>
+    configureGroups(context, mirror, { groups: groupsByTopic.get(mirror.source.name) ?? [], copies: copiesByTopic.get(mirror.copy.name) ?? [] });
+  await copyJobs(all, follow);
   return groups;
 }
 
@@ -48,11 +52,11 @@ function byTopic(groups: readonly QueueDescription[]): Map<string, QueueDescript
   return found;
 }
 
-async function mirrorTopic(
+async function configureGroups(
   context: MirrorContext,
   mirror: TopicMirror,
   { groups, copies }: Record<"groups" | "copies", readonly QueueDescription[]>,
-): Promise<void> {
+): Promise<Configured> {
   const followed = new Map<string, FollowedGroup>();
   let refusal: QuireError | undefined;
   for (const original of groups) {
@@ -65,6 +69,7 @@ async function mirrorTopic(
       context.findings.notice(nameOf(original), "has workers in the target, so it is not copied");
       continue;
     }
+    if (copy === undefined || (context.followsSettings && !isDeepStrictEqual(copy.keepFinished, original.keepFinished))) mirror.details.reset();
     try {
       await configureQueue(context, mirror.copy.name, original, copy);
       followed.set(original.group, { mayHoldKeys: original.afterDeadLetter === "hold" || original.heldKeys + (copy?.heldKeys ?? 0) > 0 });
@@ -73,6 +78,5 @@ async function mirrorTopic(
       refusal ??= thrown;
     }
   }
-  if (followed.size > 0) for (const partition of mirror.partitions) await copyFinishedJobs(context, { copy: mirror.copy.name, partition }, followed);
-  if (refusal !== undefined) throw refusal;
+  return { followed, refusal };
 }

@@ -1,6 +1,8 @@
 import { settingsForCopy } from "../base/amqp/copy-settings.js";
+import { QuireError } from "../base/errors.js";
 import type { Quire } from "../client/index.js";
 import { FinishedJobsReader } from "./finished-jobs.js";
+import { sideError } from "./mirror-context.js";
 import type { MirrorSource } from "./mirror-source.js";
 
 /** Returns a Quire cluster as the source of a mirror. */
@@ -22,6 +24,19 @@ export function quireSource({ source, target }: Record<"source" | "target", Quir
       return partitions.some(({ hasHiddenJobs }) => hasHiddenJobs);
     },
     finishedJobs: (at, from, options) => jobs.read(at, from, options),
+    details: {
+      async exist(places) {
+        const { partitions } = await (await source.backupCalls()).capture(places.map((place) => ({ topicId: "", ...place })));
+        return partitions.map(({ hasJobDetails }) => hasJobDetails === true);
+      },
+      async *export(place, request) {
+        try {
+          yield* (await source.backupCalls()).exportDetails({ topicId: "", ...place }, request);
+        } catch (thrown) {
+          throw thrown instanceof QuireError ? sideError("source", thrown) : thrown;
+        }
+      },
+    },
     groups: {
       list: async () => (await source.groups().list()).map(({ name }) => name),
       inSource: async (group) => (await source.groups().describe(group)).partitions,

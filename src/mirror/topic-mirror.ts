@@ -1,5 +1,6 @@
 import { QuireError } from "../base/errors.js";
 import type { TopicDescription } from "../client/index.js";
+import { DetailsMirror } from "./details-mirror.js";
 import { at, hasReason, type MirrorContext } from "./mirror-context.js";
 import type { SourceTopic } from "./mirror-source.js";
 import { PartitionMirror } from "./partition-mirror.js";
@@ -14,6 +15,7 @@ export class TopicMirror {
   readonly copy: Pick<TopicDescription, "name" | "topicId">;
   /** By partition number. */
   readonly partitions: PartitionMirror[] = [];
+  readonly details: DetailsMirror;
   readonly #context: MirrorContext;
   readonly #origins: readonly string[];
   readonly #stop = new AbortController();
@@ -23,6 +25,7 @@ export class TopicMirror {
   constructor(context: MirrorContext, source: SourceTopic, copy: TopicDescription, origins: readonly string[]) {
     this.source = source;
     this.copy = copy;
+    this.details = new DetailsMirror(context, { topic: copy.name, topicId: copy.topicId });
     this.#context = context;
     this.#origins = [source.topicId, ...origins];
   }

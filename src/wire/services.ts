@@ -103,6 +103,8 @@ export type BackupService = {
   readonly CaptureJobs: UnaryMethod<backup.CaptureJobsRequest, backup.CaptureJobsResponse>;
   readonly ExportBatches: UnaryMethod<backup.ExportBatchesRequest, backup.ExportBatchesResponse>;
   readonly RestoreJobs: UnaryMethod<backup.RestoreJobsRequest, messages.Empty>;
+  readonly ExportJobDetails: UnaryMethod<backup.ExportJobDetailsRequest, backup.ExportJobDetailsResponse>;
+  readonly ImportJobDetails: UnaryMethod<backup.ImportJobDetailsRequest, messages.Empty>;
   readonly ListMqttSources: UnaryMethod<backup.ListMqttSourcesRequest, backup.ListMqttSourcesResponse>;
   readonly ExportMqttRetained: UnaryMethod<backup.ExportMqttRetainedRequest, backup.ExportMqttRetainedResponse>;
   readonly RestoreMqttRetained: UnaryMethod<backup.RestoreMqttRetainedRequest, backup.RestoreMqttRetainedResponse>;

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { capture } from "../../src/backup/capture.js";
+import type { DetailsCapture } from "../../src/backup/capture-details.js";
 import { QuireError } from "../../src/base/errors.js";
+import { systemClock } from "../../src/base/system-ports.js";
 import type { BackupCalls, BackupPartition } from "../../src/client/backup/backup-calls.js";
 
 test("a capture has the topics and partitions that were created before it has read the progress of the groups", async () => {
@@ -62,4 +64,24 @@ test("a Kafka group that the user cannot name is a warning, any other refusal fa
   assert.equal(topics[0]?.partitions[0]?.kafkaGroups.length, 1);
   assert.match(warnings.join(), /^Kafka group "\ufffd\*" is not in the backup/);
   await assert.rejects(captureWith("\u001b"), { reason: "NOT_READY", message: 'Kafka group "\\u001b": \ufffd is refused' });
+});
+
+test("a capture with flows is repeated if brokers may have forgotten jobs meanwhile, and the last attempt warns", async (context) => {
+  let nowMs = 0;
+  context.mock.method(systemClock, "wallMs", () => nowMs);
+  for (const [slowPasses, attempts, warningCount] of [
+    [3, 2, 0],
+    [99, 4, 1],
+  ] as const) {
+    let passes = 0;
+    const pass = async (): Promise<void> => {
+      if (++passes <= slowPasses) nowMs += 10_000;
+    };
+    const { warnings } = await capture(pausing({ disturbed: 0, groups: [] }), () => true, {
+      hasFlows: true,
+      filesOf: () => [],
+      pass,
+    } as unknown as DetailsCapture);
+    assert.deepEqual([passes, warnings.length], [1 + 2 * attempts, warningCount]);
+  }
 });

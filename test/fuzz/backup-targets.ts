@@ -1,6 +1,10 @@
 /** The parsers for the files of a backup. A chunk is decoded only if it matches the checksum in its manifest. */
+
 import { decodeDocument, encodeDocument } from "../../src/backup/document.js";
+import { decodeCursor, encodeCursor } from "../../src/broker/backup/details/details-cursor.js";
+import { decodeDetails, encodeDetails } from "../../src/broker/backup/details/details-page.js";
 import { checkPage } from "../../src/broker/mqtt/sessions/backup/saved-rows.js";
+import { DETAILS } from "../support/job-details.js";
 import { SAVED_ROWS } from "../support/mqtt/saved-rows.js";
 import type { Target } from "./target.js";
 
@@ -18,6 +22,13 @@ export const backupTargets: readonly Target[] = [
       checkPage(bytes.toString(), () => true);
       return bytes;
     },
+    refusals: ["INVALID_FIELD"],
+  },
+  { name: "a page of job details", valid: () => [encodeDetails(DETAILS)], parse: decodeDetails, refusals: ["INVALID_FIELD", "UNSUPPORTED"] },
+  {
+    name: "a cursor of job details",
+    valid: () => [Buffer.of(1, 2, 3, 4, 5, 6, 7, 8, 1, 2, 3)],
+    parse: (bytes) => encodeCursor(decodeCursor(bytes, 1)),
     refusals: ["INVALID_FIELD"],
   },
 ];

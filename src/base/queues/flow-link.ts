@@ -1,6 +1,6 @@
 /** The job option that makes a record part of a flow. `FlowLink` in the protocol describes its fields. */
 import { QuireError } from "../errors.js";
-import { KIB, MIB } from "../limits.js";
+import { KIB, limits, MIB } from "../limits.js";
 import { checkGroupName, checkTopicName } from "../names.js";
 
 /** What the failure of a child does to its parent. The position of each name is its number in the protocol. */
@@ -37,6 +37,8 @@ export const flowLimits = {
   admittedBytes: 48 * MIB,
   /** The results of accepted flows may fill a partition up to here. */
   keptBytes: 128 * MIB,
+  /** A job that nobody needs is kept for at least this time. A backup reads the progress of all groups and flows within it. */
+  keptMsMin: 10_000,
 } as const;
 
 const RELATIVE_BYTES = 20;
@@ -47,17 +49,39 @@ export const flowLinkBytes = ({ flowId, group, parent, children }: FlowLink): nu
   children.reduce((sum, { topic }) => sum + RELATIVE_BYTES + topic.length, 2 * RELATIVE_BYTES + flowId.length + group.length + (parent?.topic.length ?? 0));
 
 /** A parent has a lower number than its children, so no flow has a cycle. @throws QuireError INVALID_FIELD, INVALID_NAME */
-export function checkFlowLink(link: FlowLink): void {
+export function checkFlowLink(link: FlowLink, bytesMax: number = flowLimits.linkBytes): void {
   const { flowId, node, group, parent, children } = link;
   if (!FLOW_ID.test(flowId)) refuse("flow_id", "must have 1 to 64 of the characters A-Z a-z 0-9 _ -; use a random UUID");
   checkGroupName(group);
   checkRange("node", node, 0, flowLimits.jobs - 1);
   if (children.length > flowLimits.children) refuse("children", `has ${children.length} jobs; the limit is ${flowLimits.children}: add a level of parents`);
   const bytes = flowLinkBytes(link);
-  if (bytes > flowLimits.linkBytes) refuse("children", `take ${bytes} bytes to name; the limit is ${flowLimits.linkBytes}: add a level of parents`);
+  if (bytes > bytesMax) refuse("children", `take ${bytes} bytes to name; the limit is ${bytesMax}: add a level of parents`);
   if (parent != null) checkRelative("parent", parent, 0, node - 1);
   children.forEach((child, at) => checkRelative("children", child, (children[at - 1]?.node ?? node) + 1, flowLimits.jobs - 1));
 }
+
+/** The topics of a copy may have longer names, so only its message limits the size of a link. */
+export const checkCopiedLink = (link: FlowLink): void => checkFlowLink(link, Number.POSITIVE_INFINITY);
+
+export type RenameTopic = (topic: string) => string;
+
+/** Cuts a name that becomes too long. Such a topic has no copy, but the link must stay valid. */
+export const prefixedTopic = (prefix: string, topic: string): string => (prefix + topic).slice(0, limits.topicNameLength);
+
+export function renamedLink(link: FlowLink, rename: RenameTopic): FlowLink {
+  const renamed = (relative: FlowRelative): FlowRelative => ({ ...relative, topic: rename(relative.topic) });
+  return { ...link, parent: link.parent == null ? null : renamed(link.parent), children: link.children.map(renamed) };
+}
+
+/** Returns the topics of all parents and children. */
+export const linkedTopics = (links: readonly FlowLink[]): string[] => [
+  ...new Set(links.flatMap(({ parent, children }) => children.concat(parent ?? []).map(({ topic }) => topic))),
+];
+
+/** The warning of a backup, a restore or a mirror. It follows the name of a topic. */
+export const cutFlowsText = (lacking: readonly string[]): string =>
+  `has flows with jobs in topics that are left out (${lacking.join(", ")}), and a missing child counts as failed; choose all topics of a flow`;
 
 function checkRelative(field: string, { topic, partition, node, onFailure }: FlowRelative, nodeMin: number, nodeMax: number): void {
   checkTopicName(topic);

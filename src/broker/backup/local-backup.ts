@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
 import { backupLimits } from "../../base/limits.js";
 import { COORDINATOR_TOPIC } from "../../base/topics/coordinator-topic.js";
 import type { GroupsView } from "../../cluster/group-info.js";
@@ -12,19 +13,22 @@ import { GroupOffsetTable } from "../group-offsets/group-offset-table.js";
 import { isDeletedGroup } from "../group-offsets/group-owners.js";
 import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
 import { findState } from "../partition/partition-state.js";
+import { FlowState } from "../queues/flows/flow-state.js";
 import type { LocalQueues } from "../queues/local-queues.js";
 import { QueueState } from "../queues/state/queue-state.js";
 import type { FinishedJobs } from "../queues/state/queue-steps.js";
 import type { CursorOptions } from "../read/cursor.js";
 import { earliestOffset } from "../readable-range.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";
+import { type DetailsRead, type ExportedDetails, exportDetails, hasJobDetails } from "./details/export-details.js";
+import { type DetailsWrite, importDetails } from "./details/import-details.js";
 import { type Exported, type ExportRange, exportCarried, exportLog } from "./export-batches.js";
 import { finishedJobs } from "./finished-jobs.js";
 
 export interface BackupOptions extends ConfirmOptions, CursorOptions, RestOptions {
   readonly view: ClusterView;
   readonly groups: GroupsView;
-  readonly queues: Pick<LocalQueues, "dispatcher">;
+  readonly queues: Pick<LocalQueues, "dispatcher" | "led" | "view">;
 }
 
 export interface CapturedPartition {
@@ -35,6 +39,7 @@ export interface CapturedPartition {
   readonly hasTransactions: boolean;
   readonly hasCarriedRecords: boolean;
   readonly hasHiddenJobs: boolean;
+  readonly hasJobDetails?: boolean;
 }
 
 /** Answers backups and restores for the partitions that this broker leads. backup.proto describes the requests. */
@@ -50,6 +55,7 @@ export class LocalBackup {
     const transactions = findState(replica, OpenTransactions);
     const startOffset = earliestOffset(replica);
     const isNeeded = ({ from, to }: { from: number; to: number }): boolean => (findState(replica, QueueState)?.nextNeeded(from) ?? to) < to;
+    const hasJobs = (findState(replica, QueueState) ?? findState(replica, FlowState)) !== undefined;
     const ranges = [...(transactions?.all.values() ?? [])].flatMap((transaction) => transaction.ranges);
     return {
       startOffset,
@@ -61,6 +67,7 @@ export class LocalBackup {
       hasTransactions: transactions !== undefined || this.#options.view.topic(COORDINATOR_TOPIC) !== undefined,
       hasCarriedRecords: isNeeded({ from: 0, to: startOffset }),
       hasHiddenJobs: findState(replica, ChunkDirectory)?.chunks.some((chunk) => chunk.hiddenBytes > 0 && isNeeded(chunk)) === true,
+      ...(this.#options.view.featureLevel >= JOB_FEATURES_LEVEL && { hasJobDetails: hasJobs && hasJobDetails(this.#options.queues.led(at)) }),
     };
   }
 
@@ -89,6 +96,24 @@ export class LocalBackup {
     throw new QuireError("INVALID_FIELD", `finished leaves more than ${limit} jobs before offset ${refused[0]} unfinished; send the ranges in rising order`, {
       details: { field: "finished", limit },
     });
+  }
+
+  async exportDetails(at: CopyTarget, request: DetailsRead): Promise<ExportedDetails> {
+    await this.#confirmed(at);
+    return exportDetails(this.#options.queues.led(at), request);
+  }
+
+  async importDetails(at: CopyTarget, request: DetailsWrite): Promise<void> {
+    const { queues } = this.#options;
+    await this.#confirmed(at);
+    const ids = new Map(queues.view.groupsOf(at.topic).map(({ name, id }) => [name, id]));
+    const dispatchers = request.groups.map((group) => {
+      const id = ids.get(group);
+      if (id !== undefined) return queues.dispatcher(id, at.partition);
+      const message = `this broker knows no queue group ${group} of ${at.topic}; create it, or try again in a moment`;
+      throw new QuireError("NOT_READY", message, { details: { group }, retryAfterMs: 100 });
+    });
+    await importDetails(queues.led(at), dispatchers, request);
   }
 
   async #confirmed(at: CopyTarget): Promise<Replica> {

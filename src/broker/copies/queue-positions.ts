@@ -1,4 +1,4 @@
-/** The positions, finished jobs and held dead letters of queue groups, which are all of their state that a copy has. */
+/** The positions, finished jobs and held dead letters of queue groups in a copy. */
 
 import { QuireError } from "../../base/errors.js";
 import type { QueuePosition } from "../../base/records/copied-batch.js";

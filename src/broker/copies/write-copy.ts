@@ -43,7 +43,7 @@ export async function writeCopy(options: WriteCopyOptions, request: CopyWrite, t
     throw endMismatch(request, end);
   }
   const batchBytesMax = mayHaveLargeRecords(options.partitions.serving(request).topic.settings) ? limits.largeBatchBytes : options.batchBytesMax;
-  const copies = expectedEndOffset === undefined ? [] : copyEntries(request, replica, end, batchBytesMax);
+  const copies = expectedEndOffset === undefined ? [] : copyEntries(request, replica, end, { batchBytesMax, view: options.view });
   const entries = [...copies, ...queuePositionEntries(replica, options.queues.view.groupsOf(request.topic), request.queuePositions)];
   if (findState(replica, CopyState)?.takes(milestone) === true) entries.push({ kind: EntryKind.origins, body: encodeOrigins([MILESTONE_MARK, milestone]) });
   if (entries.length > 0) await append(options, request, { replica, entries, timeoutMs });

@@ -7,7 +7,7 @@ import { hasTenantLimits, isLimited } from "../../base/queues/queue-settings.js"
 import { tenantLimitsOf } from "../../base/queues/tenant-limits.js";
 import { metadataNotRead, queuesNotEnabled } from "../../base/refusals.js";
 import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
-import type { ViewChange } from "../../cluster/view.js";
+import type { TopicPartition, ViewChange } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../storage/log.js";
 import type { ProduceRequest } from "../data-plane-port.js";
@@ -135,11 +135,17 @@ export class LocalQueues implements QueuePartitionOwner {
 
   /** @throws QuireError the errors of a partition that this broker does not serve; NOT_READY, SHUTTING_DOWN */
   async answerFlows(request: FlowRequest): Promise<FlowAnswer<FlowKind>> {
-    const { view, partitions, deadlines } = this.#options;
+    const { partitions, deadlines } = this.#options;
+    const led = this.led(request);
+    return await answerFlows(led, request, () => confirm({ partitions, deadlines, confirmMsMax: FLOWS_CONFIRM_MS }, request, led.replica));
+  }
+
+  /** @throws QuireError like `answerFlows` */
+  led(at: TopicPartition): QueuePartition {
+    const { view, partitions } = this.#options;
     if (this.#closed !== undefined) throw this.#closed;
     if (!view.ready) throw metadataNotRead(view.self);
-    const { replica } = partitions.serving(request);
-    return await answerFlows(this.#partitionOf(replica), request, () => confirm({ partitions, deadlines, confirmMsMax: FLOWS_CONFIRM_MS }, request, replica));
+    return this.#partitionOf(partitions.serving(at).replica);
   }
 
   /** Applies the length limit of an AMQP queue to a new batch. @throws QuireError QUEUE_FULL, and as `dispatcher` */

@@ -10,7 +10,7 @@ import type { PartitionRequest } from "./queues-port.js";
 const HISTORY_BYTES_MAX = queueLimits.triedBytesPerPartition / 2;
 
 /** Gives a job another due time in one group. Returns false unless the job waits. @throws QuireError NOT_READY, QUOTA_EXCEEDED */
-export async function rescheduleJob(dispatcher: Dispatcher, request: PartitionRequest<"reschedule">): Promise<boolean> {
+export async function rescheduleJob(dispatcher: Dispatcher, request: PartitionRequest<"reschedule">, { isImported = false } = {}): Promise<boolean> {
   const { partition, state, leases, filter, unfit, counter } = dispatcher;
   const offset = request.offset ?? currentJob(partition, state, request.jobId ?? "");
   if (offset === undefined || offset >= partition.replica.highWatermark || !state.isWaiting(offset)) return false;
@@ -23,14 +23,14 @@ export async function rescheduleJob(dispatcher: Dispatcher, request: PartitionRe
   const history = state.tried.get(offset);
   if (job?.isDuplicate === true || partition.state.flows?.blocked.has(offset) === true) return false;
   if (unfit.has(offset)) throw notReady(dispatcher, offset, "is being changed");
-  // A filter leaves jobs with a history alone.
-  if (history === undefined && !filter.hasPassed(offset)) throw notReady(dispatcher, offset, "has not passed the filter yet");
+  // A filter leaves jobs with a history alone. An imported job has passed the filter of its source, and an unused copy runs none.
+  if (history === undefined && !isImported && !filter.hasPassed(offset)) throw notReady(dispatcher, offset, "has not passed the filter yet");
   const nowMs = partition.services.nowMs();
   if (nowMs === 0) throw timeUnknown();
   const dueMs = Math.max(nowMs + request.delayMs, request.deliverAtMs);
   // A job that is due already keeps its place.
   if (dueMs === nowMs && (history?.dueMs ?? job?.dueMs ?? 0) <= nowMs) return true;
-  if (history === undefined && state.tried.bytes >= HISTORY_BYTES_MAX) throw full(dispatcher);
+  if (history === undefined && !isImported && state.tried.bytes >= HISTORY_BYTES_MAX) throw full(dispatcher);
   const key = state.isOrdered ? (job?.key ?? batch.key(at)) : 0;
   const { count } = await unfit.withhold(offset, { kind: "reschedule", group: request.group, offsets: [offset], dueMs, priority: job?.priority ?? 0, key });
   counter.recount(offset);

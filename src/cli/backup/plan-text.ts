@@ -10,7 +10,7 @@ import { formatBytes } from "../../base/text/format.js";
 import { paragraph, plural, table } from "../output/print.js";
 import { mqttCounts, mqttText, timeText } from "./summary.js";
 
-export const planFacts = ({ point, topics, access, amqp, mqtt }: RestorePlan) => ({
+export const planFacts = ({ point, topics, access, amqp, mqtt, warnings = [] }: RestorePlan) => ({
   backup: point.backup ?? null,
   laterBackup: point.laterBackup ?? null,
   timeMs: point.timeMs,
@@ -29,6 +29,7 @@ export const planFacts = ({ point, topics, access, amqp, mqtt }: RestorePlan) =>
   users: access?.users.length ?? 0,
   rules: access?.rules.length ?? 0,
   quotas: access?.quotas.length ?? 0,
+  ...(warnings.length > 0 && { warnings }),
   ...(amqp && { amqp: amqpFacts(amqp) }),
   ...(mqtt && { mqtt: { ...mqttCounts(mqtt.table?.mappings.length ?? 0, mqtt.retained, mqtt.coordinators.values()), warnings: mqtt.warnings } }),
 });
@@ -65,6 +66,7 @@ export function planText(plan: RestorePlan, wantedMs: number | undefined): strin
     `${plural(topics.length, "topic")} and ${formatBytes(sumOf(topics, ({ bytes }) => bytes))} to copy${access}.`,
     ...(amqp === undefined ? [] : amqpLines(amqp)),
     ...(mqtt === undefined ? [] : [mqttText(mqtt), ...mqtt.warnings.map((warning) => paragraph(`Warning: ${printable(warning)}.`))]),
+    ...(plan.warnings ?? []).map((warning) => paragraph(`Warning: ${printable(warning)}.`)),
     ...(plan.topics.some(({ milestones }) => milestones.length > 0) ? ["The groups, schedules and users that an earlier run has completed are left out."] : []),
   ].join("\n\n");
 }

@@ -74,7 +74,8 @@ export const restoreCommand = command({
           if (!signal.aborted) throw thrown;
         });
       if (usersWithoutSecrets === undefined) return;
-      if (args.json) return printJson({ ...planFacts(plan), usersWithoutSecrets, ...(warnings.length > 0 && { warnings }) });
+      if (args.json)
+        return printJson({ ...planFacts(plan), usersWithoutSecrets, ...(warnings.length > 0 && { warnings: [...(plan.warnings ?? []), ...warnings] }) });
       for (const warning of warnings) printMessage(`Warning: ${warning}.`);
       print(`\nRestored ${plural(plan.topics.length, "topic")}.`);
       if (usersWithoutSecrets.length === 0) return;

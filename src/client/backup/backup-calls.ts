@@ -1,10 +1,18 @@
 import { QuireError } from "../../base/errors.js";
 import { normalFilter } from "../../base/filters/filter.js";
 import { backupLimits, limits } from "../../base/limits.js";
+import type { RenameTopic } from "../../base/queues/flow-link.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
-import type { BackupPartition, CapturedPartition, CaptureJobsResponse, CapturePartitionsResponse } from "../../wire/messages/backup-messages.js";
+import type {
+  BackupPartition,
+  CapturedPartition,
+  CaptureJobsResponse,
+  CapturePartitionsResponse,
+  ExportJobDetailsRequest,
+  ExportJobDetailsResponse,
+} from "../../wire/messages/backup-messages.js";
 import type { ScheduleMessage } from "../../wire/messages/queue-messages.js";
-import { adminService, backupService, groupService, queueService } from "../../wire/services.js";
+import { adminService, backupService, clusterService, groupService, queueService } from "../../wire/services.js";
 import { fromStatus, isGrpcLimit } from "../../wire/status.js";
 import { Groups } from "../admin/groups.js";
 import { type TopicDescription, topicDescription } from "../admin/topic-description.js";
@@ -20,6 +28,11 @@ export type FinishedJobs = Pick<CaptureJobsResponse, "finished" | "deadLetters">
 /** @internal */
 /** The backups of earlier releases lack `overlap` and `missed`. */
 export type RawSchedule = Omit<ScheduleMessage, "nextMs" | "problem" | "heldBy" | "overlap" | "missed"> & Partial<Pick<ScheduleMessage, "overlap" | "missed">>;
+
+/** @internal */
+export type DetailsRequest = Omit<ExportJobDetailsRequest, "partition">;
+/** @internal */
+export type JobDetailsPage = ExportJobDetailsResponse;
 
 /** @internal */
 export interface RawQueue {
@@ -60,6 +73,11 @@ export class BackupCalls {
 
   get featureLevel(): number {
     return this.#client.metadata.cache.featureLevel;
+  }
+
+  /** Asks a broker, because `featureLevel` may be older than an upgrade. */
+  async currentLevel(): Promise<number> {
+    return (await this.#client.metadata.calls.call(clusterService.GetMetadata, { pageSize: 1 })).metadata?.featureLevel || 1;
   }
 
   /** Asks the controller first, because another broker may not know the newest topics and partitions yet. */
@@ -128,6 +146,27 @@ export class BackupCalls {
 
   async restoreJobs({ id: queueId, topic }: Pick<RawQueue, "id" | "topic">, partition: number, jobs: FinishedJobs): Promise<void> {
     await this.#leaders.transfer({ topic, partition }, backupService.RestoreJobs, { queueId, partition, ...jobs });
+  }
+
+  /** Returns the pages of one pass. */
+  async *exportDetails(partition: BackupPartition, request: DetailsRequest): AsyncGenerator<JobDetailsPage> {
+    for (let { cursor } = request; ; ) {
+      const page = await this.#leaders.transfer(partition, backupService.ExportJobDetails, { ...request, partition, cursor });
+      // A slice would keep the whole response in memory.
+      cursor = Buffer.from(page.cursor);
+      yield { ...page, cursor };
+      if (!page.hasMore) return;
+    }
+  }
+
+  async importDetails(
+    partition: BackupPartition,
+    page: Pick<JobDetailsPage, "details" | "linkedTopics">,
+    groups: readonly string[],
+    rename: RenameTopic,
+  ): Promise<void> {
+    const renames = page.linkedTopics.map((topic) => ({ topic, copy: rename(topic) }));
+    await this.#leaders.transfer(partition, backupService.ImportJobDetails, { partition, groups, details: page.details, renames });
   }
 
   async export(

@@ -1,8 +1,9 @@
 import { type CallContext, maySee } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
-import { backupLimits } from "../../base/limits.js";
-import { metadataNotRead } from "../../base/refusals.js";
+import { backupLimits, limits } from "../../base/limits.js";
+import { checkJobFeaturesEnabled, metadataNotRead } from "../../base/refusals.js";
+import { decodeDetails } from "../../broker/backup/details/details-page.js";
 import type { CopyTarget } from "../../broker/copies/copies-port.js";
 import type { FinishedJobs } from "../../broker/queues/state/queue-steps.js";
 import * as commits from "../../routing/transactions/pause-commits.js";
@@ -10,7 +11,7 @@ import type * as messages from "../../wire/messages/backup-messages.js";
 import type { Empty, Init } from "../../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { parseDeadLetter } from "./parse-dead-letter.js";
-import { count, integer, offsetField, partitionNumber, refuseField, required, topicName } from "./validate.js";
+import { count, groupName, integer, offsetField, partitionNumber, refuseField, required, topicName } from "./validate.js";
 
 export async function pauseCommits(edge: Edge, request: messages.PauseCommitsRequest, context: CallContext): Promise<Init<messages.PauseCommitsResponse>> {
   const pauseMs = integer(request.pauseMs, "pause_ms", 1, backupLimits.pauseMsMax);
@@ -58,6 +59,27 @@ export async function exportBatches(edge: Edge, request: messages.ExportBatchesR
   const endOffset = integer(request.endOffset, "end_offset", offset, Number.MAX_SAFE_INTEGER);
   checkLevel(edge);
   return await edge.dataPlane.backup.export(at, { offset, endOffset, carried: request.carried, withHidden: request.withHidden }, context.signal);
+}
+
+export async function exportJobDetails(edge: Edge, request: messages.ExportJobDetailsRequest): Promise<Init<messages.ExportJobDetailsResponse>> {
+  const at = parsePartition(required(request.partition, "partition"), "partition");
+  const read = { groups: parseGroups(request.groups), cursor: request.cursor, endOffset: offsetField(request.endOffset, "end_offset") };
+  checkJobFeaturesEnabled(edge.view, "job details");
+  return await edge.dataPlane.backup.exportDetails(at, read);
+}
+
+export async function importJobDetails(edge: Edge, request: messages.ImportJobDetailsRequest): Promise<Empty> {
+  const at = parsePartition(required(request.partition, "partition"), "partition");
+  const renames = new Map(request.renames.map(({ topic, copy }, i) => [topic, topicName(copy, `renames[${i}].copy`)]));
+  const write = { groups: parseGroups(request.groups), page: decodeDetails(request.details), renames };
+  checkJobFeaturesEnabled(edge.view, "job details");
+  await edge.dataPlane.backup.importDetails(at, write);
+  return {};
+}
+
+function parseGroups(groups: readonly string[]): string[] {
+  count(groups, "groups", 0, limits.groupsPerPartition);
+  return groups.map((group, at) => groupName(group, `groups[${at}]`));
 }
 
 const parsePartition = ({ topic, topicId, partition }: messages.BackupPartition, field: string): CopyTarget => ({

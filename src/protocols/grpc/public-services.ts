@@ -236,6 +236,8 @@ export function addBackupService(server: Pick<RpcServer, "addService">, edge: Ed
     CaptureJobs: reads(APPEND_MS, backup.captureJobs),
     ExportBatches: reads(ADMIN_MS, backup.exportBatches),
     RestoreJobs: writes(APPEND_MS, backup.restoreJobs),
+    ExportJobDetails: reads(APPEND_MS, backup.exportJobDetails),
+    ImportJobDetails: writes(APPEND_MS, backup.importJobDetails),
     ListMqttSources: reads(ADMIN_MS, mqttBackup.listSources),
     ExportMqttRetained: reads(ADMIN_MS, mqttBackup.exportRetained),
     RestoreMqttRetained: writes(ADMIN_MS, mqttBackup.restoreRetained),

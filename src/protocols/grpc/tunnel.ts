@@ -36,6 +36,8 @@ const METHODS: ReadonlyMap<string, Method> = new Map(
     backupService.CaptureJobs,
     backupService.ExportBatches,
     backupService.RestoreJobs,
+    backupService.ExportJobDetails,
+    backupService.ImportJobDetails,
   ].map((method) => [method.path, method as unknown as Method]),
 );
 

@@ -1,5 +1,5 @@
 import { MIB, queueLimits } from "../../../base/limits.js";
-import type { FlowRelative } from "../../../base/queues/flow-link.js";
+import { type FlowRelative, flowLimits } from "../../../base/queues/flow-link.js";
 import { isUntouchedCopy } from "../../copies/state/is-untouched-copy.js";
 import type { Dispatcher } from "../dispatch/dispatcher.js";
 import { expiresByItself } from "../dispatch/expires-by-itself.js";
@@ -13,9 +13,7 @@ import { FlowReporter } from "./flow-reporter.js";
 import type { FlowObserver, FlowState } from "./flow-state.js";
 
 const JOBS_PER_SLICE = 2_000;
-/** A job that nobody needs is kept for at least this time, because a backup may have captured its parent just before the report. */
-const KEPT_MS_MIN = 10_000;
-/** Beyond that time, such jobs are kept for operators. */
+/** Beyond `flowLimits.keptMsMin`, the jobs that nobody needs are kept for operators. */
 const KEPT_MS_MAX = 86_400_000;
 const KEPT_BYTES = 2 * MIB;
 
@@ -97,7 +95,8 @@ export class FlowRunner implements FlowObserver {
 
   #report(job: FlowJob, isActive: boolean): "needed" | "unneeded" {
     const end = endOf(this.#partition, job);
-    if (end === undefined || (isActive && !this.#reporter.report(job, end))) return "needed";
+    // An imported success is a fact. The parent in a copy may lack it, so the job must not be forgotten before its report.
+    if (end === undefined || ((isActive || end.state === "done") && !this.#reporter.report(job, end))) return "needed";
     if (end.state === "dead" || end.state === "pending") return "needed";
     // Every group of a parent's topic waits for the children, and gets their results.
     if (job.childEnds.length > 0) for (const group of this.#partition.state.groups.values()) if (mayRun(group, job.offset)) return "needed";
@@ -122,7 +121,7 @@ export class FlowRunner implements FlowObserver {
     const isActive = this.#isActive;
     const offsets: number[] = [];
     for (const [job, { sinceMs, bytes }] of this.#unneeded) {
-      if (nowMs - sinceMs < (this.#unneededBytes > KEPT_BYTES ? KEPT_MS_MIN : KEPT_MS_MAX)) break;
+      if (nowMs - sinceMs < (this.#unneededBytes > KEPT_BYTES ? flowLimits.keptMsMin : KEPT_MS_MAX)) break;
       this.#unneeded.delete(job);
       this.#unneededBytes -= bytes;
       // A group may have begun meanwhile.

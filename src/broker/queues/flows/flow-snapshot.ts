@@ -17,7 +17,7 @@ export function writeFlowJob(writer: ByteWriter, { offset, link, jobId, dueMs, e
   for (const end of childEnds) writeEnd(writer, end);
 }
 
-function writeEnd(writer: ByteWriter, end: JobEnd | undefined): void {
+export function writeEnd(writer: ByteWriter, end: JobEnd | undefined): void {
   if (end === undefined) return writer.number(0);
   writer.number(END_STATES.indexOf(end.state) + 1);
   writer.number(end.version);
@@ -40,7 +40,7 @@ export function readFlowJob(reader: ByteReader): FlowJob {
   return job;
 }
 
-function readEnd(reader: ByteReader, code: number): JobEnd {
+export function readEnd(reader: ByteReader, code: number): JobEnd {
   const state = END_STATES[code - 1];
   if (state === undefined) throw corruptEntry("a job of a flow has an unknown state");
   return { state, version: reader.number(), offset: reader.signed(), jobId: reader.text(), result: reader.latin1(), error: reader.text() };

@@ -34,6 +34,9 @@ export class FlowState implements ModuleState {
   /** Several attempts of one transaction can be open at once. Only leaders look jobs up, so the first lookup builds this. */
   #byKey: Map<string, readonly FlowJob[]> | undefined;
   #bytes = 0;
+  /** Numbers the ends from the first export on, so that the next export finds the new ones. It is not part of the state. */
+  #stamps: WeakMap<JobEnd, number> | undefined;
+  #stamp = 0;
 
   get isEmpty(): boolean {
     return this.jobs.size === 0;
@@ -42,6 +45,16 @@ export class FlowState implements ModuleState {
   /** The approximate size in memory. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** Returns a stamp below those of all later ends. */
+  startStamps(): number {
+    this.#stamps ??= new WeakMap();
+    return this.#stamp;
+  }
+
+  stampOf(end: JobEnd): number {
+    return this.#stamps?.get(end) ?? 0;
   }
 
   /** Returns the first job with this key that is not aborted. Its transaction may be open. */
@@ -117,6 +130,7 @@ export class FlowState implements ModuleState {
       if (job === undefined || !job.accepts(position, end)) continue;
       const before = job.bytes;
       job.setChildEnd(position, this.#fitting(end));
+      this.#stamps?.set(job.childEnds[position] as JobEnd, ++this.#stamp);
       this.#bytes += job.bytes - before;
       if (job.fatal > 0) this.observer?.changed(job);
       if (job.unmet === 0) dueMs.set(offset, Math.max(job.dueMs, nowMs));
@@ -131,6 +145,7 @@ export class FlowState implements ModuleState {
   setEnd(job: FlowJob, group: number, end: JobEnd): void {
     const before = job.bytes;
     job.setEnd(group, this.#fitting(end));
+    this.#stamps?.set(job.endIn(group) as JobEnd, ++this.#stamp);
     this.#bytes += job.bytes - before;
     this.observer?.changed(job);
   }

@@ -7,3 +7,12 @@ export type FlowStep =
   /** Tells parents how children have ended. A parent whose last child passes is due at `nowMs`. */
   | { readonly kind: "flow-ends"; readonly nowMs: number; readonly ends: readonly ChildEnd[] }
   | { readonly kind: "flow-forget"; readonly offsets: readonly number[] };
+
+/** Adds what the source of this copy knows. `rows` is the result of `encodeFlowJobs` in base64. From feature level 9 on. */
+export interface ImportFlowsStep {
+  readonly kind: "import-flows";
+  readonly nowMs: number;
+  /** The groups whose jobs get their own ends. */
+  readonly groups: readonly (readonly [name: string, id: number])[];
+  readonly rows: string;
+}

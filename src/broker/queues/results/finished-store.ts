@@ -117,7 +117,10 @@ export class FinishedStore {
     if (this.#keeping.ms === 0) return 0;
     const page = new FinishedPage(rows);
     const jobs = page.rows().map((row) => page.jobAt(row));
-    const missing = jobs.filter(({ offset, error }) => error.length <= KIB && this.get(offset) === undefined);
+    // A copy cancels a replaced job that its source was already running.
+    const isNews = ({ outcome }: FinishedJob, known: FinishedJob | undefined): boolean =>
+      known === undefined || (outcome === "done" && known.outcome !== "done");
+    const missing = jobs.filter((job) => job.error.length <= KIB && isNews(job, this.get(job.offset)));
     for (const job of missing) this.#append(job);
     return missing.length;
   }

@@ -11,7 +11,7 @@ import { Lease, someJobs } from "./lease.js";
 import { termOfLease } from "./lease-id.js";
 import type { Ending, FinishedJobs, GrantStep, GroupStep, SettleStep } from "./queue-steps.js";
 import { skipFiltered } from "./skip-filtered.js";
-import { type TriedJob, UNTRIED } from "./tried-jobs.js";
+import { isMoved, type TriedJob, UNTRIED } from "./tried-jobs.js";
 
 /** Tells the leader what the steps have changed. Its methods are called while an entry is applied, so they must not propose entries. */
 export interface GroupObserver {
@@ -139,7 +139,7 @@ export class GroupSteps {
     this.#context.observer?.cleared();
   }
 
-  /** Changes only jobs without a lease or a history, and nothing while workers use the group. */
+  /** Changes only jobs that are untouched or moved, and nothing while workers use the group. */
   #follow(bounds: readonly number[]): void {
     const group = this.#group;
     if (!group.isUnworked) return;
@@ -151,6 +151,7 @@ export class GroupSteps {
       for (let offset = tried.at(-1); offset !== undefined && offset < end; tried.pop(), offset = tried.at(-1)) {
         if (offset < from) continue;
         group.finish(from, offset, "done");
+        if (isMoved(group.tried.get(offset))) this.#finish(offset, "done");
         from = offset + 1;
       }
       group.finish(from, end, "done");

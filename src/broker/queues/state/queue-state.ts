@@ -7,6 +7,7 @@ import { decodeJobIndex } from "../../formats/job-index.js";
 import type { ModuleState, ModuleStates } from "../../partition/partition-module.js";
 import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
 import type { JobsProgress } from "../../transactions/transactions-port.js";
+import { importFlowJobs } from "../flows/flow-copy.js";
 import { FlowState, firstDueMs } from "../flows/flow-state.js";
 import { FinishedStores } from "../results/finished-stores.js";
 import { discardAbandoned } from "./abandoned-jobs.js";
@@ -244,6 +245,8 @@ export class QueueState implements ModuleState {
       if (isDuplicate) continue;
       const offset = baseOffset + position;
       if (jobId !== "") this.jobIds.add(jobId, offset, uniqueUntilMs);
+      // A restore finishes jobs before their records. They must not take the room of the unfinished ones.
+      if (flow !== undefined && !isTransactional && this.groups.size > 0 && this.nextNeeded(offset) !== offset) continue;
       if (flow !== undefined) this.#states?.stateOf(FlowState).append(offset, flow, job, !isTransactional);
       const dueMs = firstDueMs(job);
       if (dueMs === 0 && !(marksUndelayed && priority + expiresMs > 0)) continue;
@@ -320,6 +323,8 @@ export class QueueState implements ModuleState {
       case "flow-forget":
         this.flows?.applyStep(step, this.marks);
         return undefined;
+      case "import-flows":
+        return void (this.#states && importFlowJobs(this.#states.stateOf(FlowState), step, this.marks));
       case "abandon":
         return this.#abandon({ ...step, to: Math.min(step.to, nextOffset) });
       default: {

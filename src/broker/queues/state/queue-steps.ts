@@ -7,7 +7,7 @@ import type { EncodedResults } from "../../../base/queues/job-results.js";
 import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
 import { checkVersion } from "../../formats/job-index.js";
-import type { FlowStep } from "../flows/flow-steps.js";
+import type { FlowStep, ImportFlowsStep } from "../flows/flow-steps.js";
 import type { FinishedStep } from "../results/finished-steps.js";
 import type { TenantStep } from "../tenants/tenant-state.js";
 import type { AmqpStep } from "./amqp-group-state.js";
@@ -156,6 +156,7 @@ export interface AbandonStep {
 export type QueueStep =
   | GroupStep
   | FlowStep
+  | ImportFlowsStep
   | FinishedStep
   | AbandonStep
   | AmqpStep

@@ -46,6 +46,9 @@ export const UNTRIED: TriedJob = {
 /** Whether the job has its history only because it was moved to another time. It counts as delayed, not as retrying. */
 export const isOnlyRescheduled = ({ attempts, lastLease }: TriedJob): boolean => attempts + lastLease === 0;
 
+/** Whether the history has nothing but another due time. A copy treats such a job like one without a history. */
+export const isMoved = (job: TriedJob | undefined): boolean => job !== undefined && isOnlyRescheduled(job) && job.dueMs > 0 && job.deadReason === undefined;
+
 /** The position of a reason is stored in snapshots. */
 const REASONS: readonly (DeadReason | undefined)[] = [undefined, "failed", "rejected", "lost", "expired", "unreadable", "maxlen", "delivery_limit"];
 

@@ -187,6 +187,14 @@ const BackupService = {
   CapturePartitions: { needs: ({ partitions }) => partitions.map(({ topic }) => onTopic("describe", topic)) },
   CaptureJobs: { needs: ({ queueId }, lookup) => toListJobs(queueOf(lookup, queueId)) },
   ExportBatches: { needs: ({ partition }) => [onTopic("read", partition?.topic ?? "")] },
+  ExportJobDetails: { needs: ({ partition, groups }) => [onTopic("read", partition?.topic ?? ""), ...groups.map((group) => onGroup("describe", group))] },
+  ImportJobDetails: {
+    needs: ({ partition: at, groups }) => [
+      onTopic("write", at?.topic ?? ""),
+      onTopic("alter", at?.topic ?? ""),
+      ...groups.map((group) => onGroup("alter", group)),
+    ],
+  },
   RestoreJobs: { needs: ({ queueId }, lookup) => onQueue("delete", queueOf(lookup, queueId)), change: ({ queueId, partition }) => ({ queueId, partition }) },
   // The handler leaves out the topics that the user may not see.
   ListMqttSources: { needs: ({ withCoordinators }) => (withCoordinators ? [onCluster("describe")] : []) },

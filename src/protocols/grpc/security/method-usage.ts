@@ -5,7 +5,13 @@ import type { CopiedBatch } from "../../../base/records/copied-batch.js";
 import { type Amount, type MethodUsage, NEVER_WAITS } from "../../../listener/grpc/method-rules.js";
 import { bytesOfRecords } from "../../../security/quotas/bytes-of-records.js";
 import type { Usage } from "../../../security/quotas/meter.js";
-import type { ExportBatchesResponse, ExportMqttRetainedResponse, RestoreMqttRetainedRequest } from "../../../wire/messages/backup-messages.js";
+import type {
+  ExportBatchesResponse,
+  ExportJobDetailsResponse,
+  ExportMqttRetainedResponse,
+  ImportJobDetailsRequest,
+  RestoreMqttRetainedRequest,
+} from "../../../wire/messages/backup-messages.js";
 import type { ReadCopyResponse, WriteCopyRequest } from "../../../wire/messages/copy-messages.js";
 import type { AppendRecord, AppendRequest } from "../../../wire/messages/data-messages.js";
 import type { FetchResponse, Init, ProduceRequest, RecordBatch, SubscribeRequest, SubscribeResponse } from "../../../wire/messages/messages.js";
@@ -48,6 +54,12 @@ const USAGES: Readonly<Record<string, MethodUsage>> = {
     response: ({ batches = [] }: Init<ExportBatchesResponse>) => ofCopies(batches.flatMap(({ batch }) => batch ?? [])),
     pacesResponse: true,
   },
+  [backupService.ExportJobDetails.path]: {
+    request: () => READ,
+    response: ({ details }: Init<ExportJobDetailsResponse>) => ({ records: 0, bytes: details?.length ?? 0 }),
+    pacesResponse: true,
+  },
+  [backupService.ImportJobDetails.path]: { request: ({ details }: ImportJobDetailsRequest) => write({ records: 0, bytes: details.length }) },
   [backupService.ExportMqttRetained.path]: {
     request: () => READ,
     response: ({ records, recordCount = 0 }: Init<ExportMqttRetainedResponse>) => ({ records: recordCount, bytes: records?.length ?? 0 }),

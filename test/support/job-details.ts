@@ -1,0 +1,14 @@
+import type { DetailsPage } from "../../src/broker/backup/details/details-page.js";
+import type { CopiedFlowJob } from "../../src/broker/queues/flows/flow-copy.js";
+import type { JobEnd } from "../../src/broker/queues/flows/flow-job.js";
+import { FinishedPage } from "../../src/broker/queues/results/finished-page.js";
+
+export const END: JobEnd = { state: "done", version: 1, offset: 3, jobId: "c", result: "Nw==", error: "" };
+const link = { flowId: "f", node: 0, group: "run", parent: null, children: [{ topic: "t", partition: 1, node: 1, onFailure: 2 }] };
+export const FLOW_JOB: CopiedFlowJob = { offset: 5, link, jobId: "p", dueMs: 9, end: undefined, childEnds: [[0, END]] };
+
+const finished = new FinishedPage();
+finished.add({ offset: 4, timeMs: 8, id: [1, 2], outcome: "done", attempts: 1, error: "", result: "Nw==" });
+
+/** A page with one item of each kind. */
+export const DETAILS: DetailsPage = { flows: [FLOW_JOB], groups: [{ group: "run", finished: finished.bytes, moved: [[6, 7]] }] };
