@@ -8,7 +8,7 @@ import { topicArgument } from "../options/shared-options.js";
 export const scheduleArguments = { ...topicArgument, name: { type: "string", demandOption: true, describe: "Name of the schedule" } } as const;
 
 /** Every schedule has the same fields. Keys and values are text or base64, as in `quire consume --json`. */
-export function scheduleJson({ keyBytes, valueBytes, ...schedule }: ScheduleDescription): object {
+export function scheduleJson({ keyBytes, valueBytes, headers: _headers, tenant: _tenant, ...schedule }: ScheduleDescription): object {
   return {
     ...Object.fromEntries(Object.entries({ ...schedule, problem: schedule.problem, heldBy: schedule.heldBy }).map(([name, value]) => [name, value ?? null])),
     ...bytesField("key", keyBytes && Buffer.from(keyBytes)),

@@ -60,6 +60,9 @@ export interface ScheduleDescription {
   readonly priority: number;
   readonly keyBytes: Uint8Array | undefined;
   readonly valueBytes: Uint8Array | undefined;
+  /** Absent if there are none. */
+  readonly headers?: readonly { readonly key: string; readonly value: Uint8Array }[];
+  readonly tenant?: string;
   /** The time of the next occurrence, in milliseconds since 1970. Undefined if there is none, or if there is a `problem`. */
   readonly nextMs: number | undefined;
   /** Present if a broker cannot interpret the schedule, for example because its Node lacks the time zone. Says which broker and why. */
@@ -156,6 +159,8 @@ const scheduleDescription = ({
   priority,
   key,
   value,
+  headers,
+  tenant,
   nextMs,
   problem,
   heldBy,
@@ -171,6 +176,8 @@ const scheduleDescription = ({
   priority,
   keyBytes: key,
   valueBytes: value,
+  ...(headers.length > 0 && { headers: headers.map((header) => ({ key: header.key, value: header.value })) }),
+  ...(tenant !== "" && { tenant }),
   nextMs: nextMs || undefined,
   ...(problem !== "" && { problem }),
   ...(heldBy && { heldBy: { ...heldBy } }),

@@ -11,6 +11,7 @@ import { errorAnswer, HttpError } from "./api-error.js";
 import { changeRoutes } from "./change-routes.js";
 import { clientOptions, type Login } from "./client-options.js";
 import { connectionRoutes } from "./connection-routes.js";
+import { jobRoutes } from "./job-routes.js";
 import { sendJson, toJson } from "./json-answer.js";
 import { addressOf } from "./login/browser-connection.js";
 import { Scrapers } from "./login/scrapers.js";
@@ -23,6 +24,7 @@ import { recordRoutes } from "./record-routes.js";
 import { readJsonBody } from "./request-body.js";
 import { RequestMemory } from "./request-memory.js";
 import { findRoute, type Route } from "./routes.js";
+import { scheduleRoutes } from "./schedule-routes.js";
 import { searchRoute } from "./search/search-route.js";
 import { SharedReads } from "./shared-reads.js";
 import { transactionRoutes } from "./transaction-routes.js";
@@ -87,6 +89,8 @@ class ClusterConsoleApi implements ConsoleApi {
       ...recordRoutes(clock),
       ...changeRoutes,
       ...queueRoutes,
+      ...jobRoutes,
+      ...scheduleRoutes,
       ...transactionRoutes,
       ...connectionRoutes,
       ...amqpRoutes,

@@ -46,6 +46,10 @@ export class Fields {
     return this.#values[name] === null;
   }
 
+  isList(name: string): boolean {
+    return Array.isArray(this.#values[name]);
+  }
+
   isText(name: string): boolean {
     return typeof this.#values[name] === "string";
   }

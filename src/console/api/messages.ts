@@ -12,8 +12,10 @@
  * | `GET /groups/:group`, `GET /kafka-group?name=` | `GroupDescription` of the client |
  * | `GET /queues?contains=&order=&after=&pageSize=&topic=` | `StatisticsPage<QueueStatistics>` |
  * | `GET /queues/:topic/:group` | `QueueDescription` of the client |
- * | `GET /queues/:topic/:group/jobs?state=&limit=` | `JobsAnswer` |
- * | `GET /topics/:topic/schedules` | `SchedulesAnswer` |
+ * | `GET /queues/:topic/:group/jobs?state=&limit=&search=` | `JobsAnswer` |
+ * | `GET /queues/:topic/:group/job?id=` or `?partition=&offset=` | `JobAnswer` |
+ * | `GET /queues/:topic/:group/flow?partition=&offset=` | `FlowAnswer` |
+ * | `GET /topics/:topic/schedules?contains=`, `GET /topics/:topic/schedules/:schedule` | `SchedulesAnswer`, `WholeSchedule` |
  * | `GET /transactions` | `TransactionList` of the client |
  * | `GET /connections?contains=&order=&after=&pageSize=` | `ConnectionPage` of the client |
  * | `GET /amqp` | `AmqpAnswer` |
@@ -27,7 +29,9 @@
  * | `GET /topics/:topic/records?…` (the fields of `RecordQuery`) | lines of `SearchLine`, as the search goes on; ends when the browser cancels the request |
  * | `GET /topics/:topic/records/:partition/:offset` | `WholeRecord` |
  * | `GET /topics/:topic/records/:partition/:offset/value` (also `/key`) | the bytes, as a download |
- * | `POST /topics/:topic/records` with `NewRecord` | `{ partition, offset }` |
+ * | `POST /topics/:topic/records` with `NewRecord`, and optionally `jobId`, `delayMs`, `priority` and `tenant` | `SentAnswer` |
+ * | `POST /topics/:topic/schedules` with `name`, `isNew` and `ScheduleOptions`; key, value and headers are like those of `NewRecord` | `{}` |
+ * | `POST /queues/:topic/:group/update` with `QueueOptions` | `QueueSummary` of the client |
  * | `POST /topics` with `CreateTopicOptions` and `name` | `TopicDescription` of the client |
  * | `POST /topics/:topic/update` with `UpdateTopicOptions` | `TopicDescription` |
  * | `POST /topics/:topic/delete`, `POST /topics/:topic/trim` with `{ partition, beforeOffset }`, `POST /topics/:topic/move-leader` with `{ partition, nodeId }` | `{}` |
@@ -36,7 +40,8 @@
  * | `POST /queues/:topic/:group/pause` (also `/resume`, `/delete`), `POST /topics/:topic/schedules/:schedule/delete` | `{}` |
  * | `POST /queues/:topic/:group/drain` | `CountAnswer` |
  * | `POST /queues/:topic/:group/cancel` with `{ job }`: a job id, or `{ partition, offset }` | `CancelAnswer` |
- * | `POST /queues/:topic/:group/retry-dead` (also `/discard-dead`) with `{ job }`: `"all"`, or `{ partition, offset }` | `CountAnswer` |
+ * | `POST /queues/:topic/:group/retry-dead` (also `/discard-dead`) with `{ job }`: `"all"`, `{ partition, offset }`, or a list of those | `CountAnswer` |
+ * | `POST /queues/:topic/:group/reschedule` with `{ job: { partition, offset } }`, and `delayMs` or `deliverAtMs` | `CountAnswer` |
  * | `POST /transactions/:transaction/abort` | `AbortAnswer` |
  * | `POST /connections/:connection/close` | `{}` |
  * | `GET /playground`, `POST /playground/brokers/:nodeId` with `{ action }` | `PlaygroundAnswer`; 404 unless `quire dev` serves the console |
@@ -49,7 +54,10 @@ import type { AccessRule } from "../../base/access/access.js";
 import type {
   AmqpObjects,
   ClusterStatistics,
+  FlowDescription,
   JobDescription,
+  JobPlace,
+  JobState,
   MqttClientDetail,
   MqttMessage,
   PartitionStatistics,
@@ -181,6 +189,11 @@ export interface NewRecord {
   readonly headers?: readonly { readonly name: string; readonly value: NewData | null }[];
 }
 
+export interface SentAnswer extends JobPlace {
+  /** The offset of an earlier job with the same id. */
+  readonly duplicateOf: number | undefined;
+}
+
 export interface ResetRequest {
   readonly topics: readonly string[];
   /** The only partition to reset, if `topics` has one topic. Default: all partitions. */
@@ -204,14 +217,35 @@ export interface ResetAnswer {
   readonly skipped: number;
 }
 
-/** A job with the first 256 bytes of its key and value. */
-export interface ListedJob extends Omit<JobDescription, "keyPreview" | "valuePreview" | "valueBytes"> {
+export type ListedState = JobState | "blocked" | "finished";
+
+/** A job with the first 256 bytes of its key, value and result. */
+export interface ListedJob extends Omit<JobDescription, "keyPreview" | "valuePreview" | "valueBytes" | "resultPreview" | "resultBytes"> {
   readonly key: Data;
   readonly value: Data;
+  readonly result: Data;
 }
 
 export interface JobsAnswer {
   readonly jobs: readonly ListedJob[];
+  /** Otherwise, the jobs are sorted by partition and offset. */
+  readonly isNewestFirst: boolean;
+}
+
+/** A job with its whole result. */
+export interface WholeJob extends ListedJob {
+  readonly state: ListedState;
+  readonly stack: string | undefined;
+}
+
+export interface JobAnswer {
+  /** Absent if the job is unknown, or finished and not kept. */
+  readonly job: WholeJob | undefined;
+}
+
+export interface FlowAnswer {
+  /** Absent if the job belongs to no flow. */
+  readonly root: FlowDescription | undefined;
 }
 
 export interface CountAnswer {
@@ -225,10 +259,13 @@ export interface CancelAnswer {
   readonly wasRunning: boolean;
 }
 
-export interface ListedSchedule extends Omit<ScheduleDescription, "keyBytes" | "valueBytes"> {
+export interface ListedSchedule extends Omit<ScheduleDescription, "keyBytes" | "valueBytes" | "headers"> {
   readonly key: Data;
   readonly value: Data;
 }
+
+/** A schedule whose previews are complete. */
+export interface WholeSchedule extends ListedSchedule, Pick<WholeRecord, "headers"> {}
 
 export interface SchedulesAnswer {
   /** The first 100 schedules of the topic. */

@@ -1,26 +1,21 @@
 import type { ServerResponse } from "node:http";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
-import { bytes, type Quire, QuireError, type ReceivedRecord, type Serializer } from "../../client/index.js";
+import { bytes, type Quire, QuireError, type ReceivedRecord } from "../../client/index.js";
 import { HttpError } from "./api-error.js";
 import { dataOf, recordOf, WHOLE_PREVIEW_BYTES } from "./data.js";
 import { explainWait } from "./explain-wait.js";
-import { Fields } from "./fields.js";
-import type { Data, NewData, WholeRecord } from "./messages.js";
+import { Fields, given } from "./fields.js";
+import type { Data, SentAnswer, WholeRecord } from "./messages.js";
+import { newRecordOf, RECORD_FIELDS, unchanged } from "./new-record.js";
 import type { ApiRequest, PathValues, Route } from "./routes.js";
 import { timelyBatches } from "./timely-batches.js";
 
 const TIMEOUT_MS = 10_000;
 /** A record as bytes, as hexadecimal digits, as JSON, and as the text that the connection has not accepted yet. A large record exceeds it, but is only previewed or downloaded. */
 const RECORD_MEMORY_BYTES = 7 * limits.recordBytes;
-const HEADERS_MAX = 100;
-const NULL_HEADER = { value: Buffer.alloc(0), isNull: true };
-const DATA_FIELDS: readonly (keyof NewData)[] = ["encoding", "data"];
 const EXTENSIONS: Readonly<Record<Data["kind"], string>> = { json: "json", text: "txt", binary: "bin", none: "bin" };
 const PATH = "/topics/:topic/records/:partition/:offset";
-
-/** Writes bytes unchanged, and undefined as a record without a value. */
-const unchanged: Serializer<Uint8Array | undefined> = { serialize: (value) => value, deserialize: (read) => read };
 
 /** The requests that return or send one record. */
 export function recordRoutes(clock: Clock): readonly Route[] {
@@ -82,28 +77,10 @@ function sendDownload(response: ServerResponse, fileName: string, content: Buffe
   response.end(content);
 }
 
-async function sendRecord(quire: Quire, { topic, body, signal }: ApiRequest): Promise<{ readonly partition: number; readonly offset: number }> {
-  const fields = Fields.ofBody(body, ["partition", "key", "value", "headers"]);
-  const [partition, key, value] = [fields.wholeNumber("partition"), fields.object("key", DATA_FIELDS), fields.object("value", DATA_FIELDS)];
-  const headers = fields.objects("headers", HEADERS_MAX, ["name", "value"])?.map((header) => ({
-    key: header.required("name", header.text("name")),
-    ...(header.isNull("value") ? NULL_HEADER : { value: contentOf(header.required("value", header.object("value", DATA_FIELDS))) }),
-  }));
-  const sent = await quire.topic(topic, { serializer: unchanged }).send(value && contentOf(value), {
-    key: key && contentOf(key),
-    signal,
-    ...(partition !== undefined && { partition }),
-    ...(headers !== undefined && { headers }),
-  });
-  return { partition: sent.partition, offset: sent.offset };
-}
-
-/** Returns the bytes of `NewData`. @throws QuireError INVALID_FIELD, also if the data would be written with changes */
-function contentOf(fields: Fields): Buffer {
-  const encoding = fields.required("encoding", fields.oneOf("encoding", ["text", "base64"]));
-  const data = fields.required("data", fields.text("data"));
-  const content = Buffer.from(data, encoding === "text" ? "utf8" : "base64");
-  if (encoding === "base64" && content.toString("base64") !== data) fields.refuse("data", "use base64 with padding");
-  if (encoding === "text" && content.toString() !== data) fields.refuse("data", "half of a surrogate pair is no text");
-  return content;
+async function sendRecord(quire: Quire, { topic, body, signal }: ApiRequest): Promise<SentAnswer> {
+  const fields = Fields.ofBody(body, ["partition", ...RECORD_FIELDS, "jobId", "delayMs"]);
+  const { value, ...record } = newRecordOf(fields);
+  const options = given({ partition: fields.wholeNumber("partition"), jobId: fields.text("jobId"), delayMs: fields.wholeNumber("delayMs") });
+  const { partition, offset, duplicateOf } = await quire.topic(topic, { serializer: unchanged }).send(value, { ...record, ...options, signal });
+  return { partition, offset, duplicateOf };
 }

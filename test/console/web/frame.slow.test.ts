@@ -15,6 +15,7 @@ const PATHS = [
   "/groups/billing",
   "/queues",
   "/queues/orders/mailer",
+  "/queues/orders/mailer/job?id=retrying",
   "/brokers",
   "/playground",
 ];
@@ -61,7 +62,9 @@ test("a read-only console offers no changes", options, async (t) => {
   for (const path of PATHS) {
     await open(path);
     assert.equal(
-      await page.getByRole("button", { name: /create|delete|reset|send|move|trim|change|kill|pause|drain|cancel|retry (all|job)|discard/i }).count(),
+      await page
+        .getByRole("button", { name: /create|delete|reset|send|move|trim|change|kill|pause|drain|cancel|retry (all|job)|discard|promote|schedule|edit/i })
+        .count(),
       0,
       path,
     );

@@ -41,3 +41,6 @@ export function formatTime(ms: Maybe, nowMs: number, zone: Zone): string {
   const day = formatDay(ms, zone);
   return day === formatDay(nowMs, zone) ? formatMinute(ms, zone) : `${day}, ${formatMinute(ms, zone)}`;
 }
+
+/** Reads `2026-12-23T14:03` from a field of the browser, which knows no time zones. NaN if the field is empty. */
+export const parseTimeField = (text: string, zone: Zone): number => Date.parse(zone === "UTC" ? `${text}Z` : text);

@@ -14,6 +14,8 @@ interface Reported {
 /** `3:1200`, which `--job` of the command line accepts. */
 export const formatPlace = ({ partition, offset }: JobPlace): string => `${partition}:${offset}`;
 
+export const formatJob = (job: JobPlace & { readonly id: string | undefined }): string => job.id ?? formatPlace(job);
+
 /** Formats a number of a queue group. While partitions are unreported, the number is only a lower bound, and 0 says nothing. */
 export function formatReported(value: number, { unreportedPartitions }: Reported, format: (value: Maybe) => string = formatCount): string {
   if (unreportedPartitions === 0) return format(value);

@@ -1,12 +1,13 @@
 /** The columns of the lists of jobs. */
-import type { DeadReason, JobState } from "../../../client/index.js";
-import type { ListedJob } from "../../api/messages.js";
+import type { DeadReason } from "../../../client/index.js";
+import type { ListedJob, ListedState } from "../../api/messages.js";
 import { formatCount, formatShare, UNKNOWN } from "../model/format.js";
 import { formatPlace } from "../model/queues.js";
 import { FromNow } from "../parts/from-now.js";
+import { JobStateText } from "../parts/job-state.js";
 import { Condition } from "../parts/mark.js";
 import type { Column } from "../parts/table.js";
-import { KeyAndValue } from "./preview.js";
+import { KeyAndValue, Preview } from "./preview.js";
 
 /** A longer error is folded. */
 const ERROR_LENGTH = 90;
@@ -36,20 +37,37 @@ function ErrorText({ error }: { readonly error: string | undefined }) {
 }
 
 /** The broker forgets the reasons of old dead letters. */
-const Failure = ({ job: { error, deadReason, amqpDeadReason, holdsKey }, isDead }: { readonly job: ListedJob; readonly isDead: boolean }) => (
+export const DeadReasonText = ({ job: { deadReason, amqpDeadReason, holdsKey } }: { readonly job: ListedJob }) => (
+  <>
+    {deadReason === undefined ? "see the dead-letter topic" : REASONS[amqpDeadReason ?? deadReason]}{" "}
+    {holdsKey && <Condition severity="warning">holds its key</Condition>}
+  </>
+);
+
+const Failure = ({ job, isDead }: { readonly job: ListedJob; readonly isDead: boolean }) => (
   <div class="failure">
-    <ErrorText error={error} />
-    {!isDead && error === undefined && <span class="muted">none</span>}
+    <ErrorText error={job.error} />
+    {!isDead && job.error === undefined && <span class="muted">none</span>}
     {isDead && (
       <small>
-        {deadReason === undefined ? "see the dead-letter topic" : REASONS[amqpDeadReason ?? deadReason]}{" "}
-        {holdsKey && <Condition severity="warning">holds its key</Condition>}
+        <DeadReasonText job={job} />
       </small>
     )}
   </div>
 );
 
-const Progress = ({ share }: { readonly share: number | undefined }) =>
+const Result = ({ job }: { readonly job: ListedJob }) =>
+  job.error === undefined ? (
+    <span class="key-and-value result">
+      <span class="mono">
+        <Preview data={job.result} />
+      </span>
+    </span>
+  ) : (
+    <Failure job={job} isDead={false} />
+  );
+
+export const Progress = ({ share }: { readonly share: number | undefined }) =>
   share === undefined ? (
     <span class="muted">{UNKNOWN}</span>
   ) : (
@@ -76,7 +94,7 @@ const time = (title: string): Column<ListedJob> => ({ title, numeric: true, cell
 const pastTime = (title: string): Column<ListedJob> => ({ title, numeric: true, cell: ({ timeMs }) => <FromNow timeMs={timeMs} isPast /> });
 const failure = (isDead: boolean): Column<ListedJob> => ({ title: "Error", cell: (job) => <Failure job={job} isDead={isDead} /> });
 
-const COLUMNS: Readonly<Record<JobState, readonly Column<ListedJob>[]>> = {
+const COLUMNS: Readonly<Record<ListedState, readonly Column<ListedJob>[]>> = {
   dead: [failure(true), attempts("Attempts"), pastTime("Died")],
   retrying: [failure(false), attempts("Attempts"), time("Next attempt")],
   running: [
@@ -86,7 +104,14 @@ const COLUMNS: Readonly<Record<JobState, readonly Column<ListedJob>[]>> = {
     pastTime("Began"),
   ],
   waiting: [PRIORITY, attempts("Attempts"), pastTime("Due")],
-  delayed: [PRIORITY, time("Due")],
+  delayed: [PRIORITY, { title: "Due", numeric: true, cell: ({ timeMs }) => (timeMs === undefined ? "after its children" : <FromNow timeMs={timeMs} />) }],
+  blocked: [PRIORITY],
+  finished: [
+    { title: "Result", cell: (job) => <Result job={job} /> },
+    { title: "Outcome", main: true, cell: ({ outcome }) => <JobStateText state={outcome ?? "finished"} /> },
+    attempts("Attempts"),
+    pastTime("Finished"),
+  ],
 };
 
-export const jobColumns = (state: JobState): readonly Column<ListedJob>[] => [JOB, VALUE, ...COLUMNS[state]];
+export const jobColumns = (state: ListedState): readonly Column<ListedJob>[] => [JOB, VALUE, ...COLUMNS[state]];

@@ -1,37 +1,35 @@
-import { useSignal } from "@preact/signals";
-import { useEffect } from "preact/hooks";
+import type { ComponentChildren } from "preact";
 import type { Data, WholeRecord } from "../../api/messages.js";
 import { formatBytes, formatDay, formatInstant } from "../model/format.js";
-import { Skeleton } from "../parts/state.js";
+import { Fetched } from "../parts/fetched.js";
 import { toast } from "../parts/toast.js";
 import { copyText } from "../shell/copy-text.js";
 import { zone } from "../shell/preferences.js";
-import { get, messageOf, pathOf } from "../shell/requests.js";
+import { pathOf } from "../shell/requests.js";
 import { mayChange, onTopic } from "../shell/rights.js";
 import { links } from "../shell/route.js";
 import { PREVIEW_LENGTH, Preview } from "./preview.js";
 import { sendAgain } from "./send-record.js";
-import { isWhole, ValueView } from "./value-view.js";
+import { isWhole, isWholeRecord, ValueView } from "./value-view.js";
 
 /** One record with its whole key, value and headers. */
-export function OpenedRecord({ topic, partition, offset }: { readonly topic: string; readonly partition: number; readonly offset: number }) {
-  const record = useSignal<WholeRecord | undefined>(undefined);
-  const error = useSignal<string | undefined>(undefined);
+export function OpenedRecord({
+  topic,
+  partition,
+  offset,
+  fallback,
+}: {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  readonly fallback?: ComponentChildren;
+}) {
   const path = pathOf("topics", topic, "records", partition, offset);
-  useEffect(() => {
-    const abort = new AbortController();
-    get<WholeRecord>(path, abort.signal).then(
-      (whole) => {
-        record.value = whole;
-      },
-      (thrown) => {
-        if (!abort.signal.aborted) error.value = messageOf(thrown);
-      },
-    );
-    return () => abort.abort();
-  }, [path, record, error]);
-  if (error.value !== undefined) return <p class="note bad">{error.value}</p>;
-  return record.value === undefined ? <Skeleton rows={3} /> : <Contents topic={topic} path={path} record={record.value} />;
+  return (
+    <Fetched<WholeRecord> path={path} fallback={fallback}>
+      {(record) => <Contents topic={topic} path={path} record={record} />}
+    </Fetched>
+  );
 }
 
 function Contents({ topic, path, record }: { readonly topic: string; readonly path: string; readonly record: WholeRecord }) {
@@ -78,7 +76,7 @@ function Contents({ topic, path, record }: { readonly topic: string; readonly pa
                 Download {formatBytes(value.bytes)}
               </a>
             )}
-            {mayChange(onTopic("write", topic)) && [key, value, ...headers.map((header) => header.value)].every(isWhole) && (
+            {mayChange(onTopic("write", topic)) && isWholeRecord(record) && (
               <button type="button" onClick={() => sendAgain(topic, record)}>
                 Send again
               </button>

@@ -1,22 +1,25 @@
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { queueLimits } from "../../../base/limits.js";
-import type { JobState, QueueDescription } from "../../../client/index.js";
-import type { JobsAnswer, ListedJob } from "../../api/messages.js";
-import { formatCount } from "../model/format.js";
-import { countedJobs, formatPlace } from "../model/queues.js";
+import type { QueueDescription } from "../../../client/index.js";
+import type { JobsAnswer, ListedJob, ListedState } from "../../api/messages.js";
+import { formatAbout, formatCount, plural } from "../model/format.js";
+import { countedJobs, formatJob, formatPlace, formatReported } from "../model/queues.js";
 import { Choice } from "../parts/choice.js";
+import { Filter } from "../parts/filter.js";
 import { NotPermitted } from "../parts/permitted.js";
 import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
 import { usePolled } from "../shell/polled.js";
 import { pathOf, withQuery } from "../shell/requests.js";
 import { lacks, mayChange, onGroup, onTopic } from "../shell/rights.js";
-import { changeQuery, links, route } from "../shell/route.js";
+import { changeQuery, links, navigate, route } from "../shell/route.js";
+import { discardDead, JOB_CHANGES, retryDead } from "./job-changes.js";
 import { jobColumns } from "./job-columns.js";
-import { cancelJob, discardDead, retryDead } from "./queue-changes.js";
 
 const POLL_MS = 2_000;
+/** A search makes the brokers read thousands of jobs. */
+const SEARCH_POLL_MS = 15_000;
 /** The list begins short, because further sections follow it. */
 const LIMITS = [10, 100, queueLimits.jobsAtOnce] as const;
 
@@ -26,7 +29,9 @@ const STATES = [
   { value: "retrying", text: "Retrying", thing: "retrying job" },
   { value: "running", text: "Running", thing: "running job" },
   { value: "waiting", text: "Waiting", thing: "waiting job" },
+  { value: "blocked", text: "Blocked", thing: "blocked job" },
   { value: "delayed", text: "Delayed", thing: "delayed job" },
+  { value: "finished", text: "Finished", thing: "finished job" },
 ] as const;
 
 interface JobsProps {
@@ -35,89 +40,171 @@ interface JobsProps {
   readonly onChange: () => void;
 }
 
-/** The jobs in one state. The address of the page keeps the choice. */
+interface ListProps extends JobsProps {
+  readonly state: ListedState;
+  readonly thing: string;
+  readonly search: string;
+}
+
+/** The jobs in one state. The address of the page keeps the state and the search. */
 export function Jobs({ queue, onChange }: JobsProps) {
+  const { query } = route.value;
   // Chosen only once, because the list must not change its subject while somebody reads it.
-  const first = useRef(STATES.find(({ value }) => queue[value] > 0) ?? STATES[2]).current;
-  const { value: state, thing } = STATES.find(({ value }) => value === route.value.query.get("state")) ?? first;
+  const first = useRef(STATES.find(({ value }) => (value === "finished" ? queue.keepFinished !== undefined : queue[value] > 0)) ?? STATES[2]).current;
+  const { value: state, thing } = STATES.find(({ value }) => value === query.get("state")) ?? first;
+  const search = query.get("search") ?? "";
   const needed = onTopic("read", queue.topic);
+  const options = STATES.map(({ value, text }) => ({
+    value,
+    text: value === "finished" ? text : `${text} ${formatReported(queue[value], queue, formatAbout)}`,
+  }));
   return (
     <section class="jobs" aria-label="Jobs">
       <header class="section-head">
         <h2>Jobs</h2>
-        {!lacks(needed) && <Choice label="State of the jobs" options={STATES} value={state} onChange={(value) => changeQuery({ state: value })} />}
+        {!lacks(needed) && <Choice label="State of the jobs" options={options} value={state} onChange={(value) => changeQuery({ state: value })} />}
       </header>
-      {lacks(needed) ? <NotPermitted permission={needed} /> : <JobList key={state} queue={queue} state={state} thing={thing} onChange={onChange} />}
+      {lacks(needed) ? (
+        <NotPermitted permission={needed} />
+      ) : (
+        <>
+          <div class="toolbar">
+            <Filter label="Search ids, errors, keys and values" value={search} onChange={(text) => changeQuery({ search: text })} />
+            <FindJob queue={queue} />
+          </div>
+          <JobList key={`${state} ${search}`} queue={queue} state={state} thing={thing} search={search} onChange={onChange} />
+        </>
+      )}
     </section>
   );
 }
 
-function JobList({ queue, state, thing, onChange }: JobsProps & { readonly state: JobState; readonly thing: string }) {
+function FindJob({ queue }: Pick<JobsProps, "queue">) {
+  const id = useRef<HTMLInputElement>(null);
+  const open = (event: Event): void => {
+    event.preventDefault();
+    navigate(links.job(queue, id.current?.value ?? ""));
+  };
+  return (
+    <form class="find-job" onSubmit={open}>
+      <input ref={id} aria-label="Id of a job in any state" placeholder="Id of a job in any state" required autocomplete="off" spellcheck={false} />
+      <button type="submit">Find</button>
+    </form>
+  );
+}
+
+function JobList(props: ListProps) {
+  const { queue, state, thing, search, onChange } = props;
   const limit = useSignal<number>(LIMITS[0]);
-  const polled = usePolled<JobsAnswer>(withQuery(pathOf("queues", queue.topic, queue.group, "jobs"), { state, limit: limit.value }), POLL_MS);
+  const path = withQuery(pathOf("queues", queue.topic, queue.group, "jobs"), { state, search, limit: limit.value });
+  const polled = usePolled<JobsAnswer>(path, search === "" ? POLL_MS : SEARCH_POLL_MS);
+  /** The rows stand still during a selection. New dead letters would otherwise push the chosen ones out of sight. */
+  const selection = useSignal<{ readonly rows: readonly ListedJob[]; readonly chosen: readonly ListedJob[] } | undefined>(undefined);
+  const { rows = polled.answer?.jobs ?? [], chosen = [] } = selection.value ?? {};
+  const choose = (jobs: readonly ListedJob[]): void => {
+    selection.value = jobs.length === 0 ? undefined : { rows, chosen: jobs };
+  };
   const changed = (): void => {
+    choose([]);
     polled.retry();
     onChange();
   };
-  const actions: Column<ListedJob> = { title: "Actions", cell: (job) => <JobActions queue={queue} job={job} state={state} onChange={changed} /> };
-  const mayAlter = mayChange(onGroup("alter", queue.group));
   const higher = LIMITS.find((other) => other > limit.value);
+  const showMore = (): void => {
+    limit.value = higher ?? limit.value;
+  };
+  const actions: Column<ListedJob> = { title: "Actions", cell: (job) => <JobActions queue={queue} job={job} state={state} onChange={changed} /> };
+  const mayAlter = state !== "finished" && mayChange(onGroup("alter", queue.group));
+  const maySelect = state === "dead" && mayAlter;
+  const total = state === "finished" || search !== "" ? undefined : queue[state];
+  const isCut = rows.length >= limit.value && (total === undefined || total > rows.length);
   return (
     <Loaded polled={polled} rows={3}>
-      {({ jobs }) => {
-        if (jobs.length === 0) return <p class="empty">No {thing}s.</p>;
-        const isCut = jobs.length >= limit.value && queue[state] > jobs.length;
-        return (
+      {({ isNewestFirst }) =>
+        rows.length === 0 ? (
+          <p class="empty">{emptyText(props)}</p>
+        ) : (
           <div>
+            {maySelect && <DeadLetterActions {...props} rows={rows} chosen={chosen} onChoose={choose} onChange={changed} />}
             <Table
               label={`${thing}s`}
               columns={[...jobColumns(state), ...(mayAlter ? [actions] : [])]}
-              rows={jobs}
+              rows={rows}
               keyOf={formatPlace}
-              href={({ partition, offset }) => links.record(queue.topic, partition, offset)}
+              href={(job) => links.job(queue, job)}
+              selection={maySelect ? { chosen, onChoose: choose, labelOf: (job) => `Select job ${formatJob(job)}` } : undefined}
             />
             <footer class="list-end">
               {isCut && (
                 <span class="muted">
-                  The first {formatCount(jobs.length)} of {countedJobs(queue[state], queue, thing)}, by partition and offset
+                  The {isNewestFirst ? "newest" : "first"} {formatCount(rows.length)}
+                  {total !== undefined && ` of ${countedJobs(total, queue, thing)}`}
+                  {!isNewestFirst && ", by partition and offset"}
                 </span>
               )}
               {isCut && higher !== undefined && (
-                <button
-                  type="button"
-                  onClick={() => {
-                    limit.value = higher;
-                  }}
-                >
+                <button type="button" disabled={chosen.length > 0} onClick={showMore}>
                   Show more
                 </button>
               )}
-              {state === "dead" && mayAlter && <AllDeadLetters queue={queue} onChange={changed} />}
+              {!isCut && search !== "" && (
+                <span class="muted">
+                  {plural(rows.length, "match", "matches")}. {SEARCH_RANGE}
+                </span>
+              )}
             </footer>
           </div>
-        );
-      }}
+        )
+      }
     </Loaded>
   );
 }
 
-const AllDeadLetters = ({ queue, onChange }: JobsProps) => (
-  <div class="actions">
-    <button type="button" onClick={() => retryDead(queue, "all", onChange)}>
-      Retry all
-    </button>
-    <button type="button" onClick={() => discardDead(queue, "all", onChange)}>
-      Discard all
-    </button>
-  </div>
-);
+const SEARCH_RANGE = "A search examines about 10,000 jobs, and the first 256 bytes of keys and values.";
 
-function JobActions({ queue, job, state, onChange }: JobsProps & { readonly job: ListedJob; readonly state: JobState }) {
-  const changes = state === "dead" ? { Retry: retryDead, Discard: discardDead } : { Cancel: cancelJob };
+function emptyText({ queue, state, thing, search }: ListProps): string {
+  if (state === "finished" && queue.keepFinished === undefined) return "The group keeps no finished jobs or results. Its settings can turn that on.";
+  return search === "" ? `No ${thing}s.` : `Found no ${thing} with “${search}”. ${SEARCH_RANGE}`;
+}
+
+interface SelectionProps extends ListProps {
+  readonly rows: readonly ListedJob[];
+  readonly chosen: readonly ListedJob[];
+  readonly onChoose: (jobs: readonly ListedJob[]) => void;
+}
+
+/** A search offers no "all", which would be mistaken for all of its matches. */
+function DeadLetterActions({ queue, search, rows, chosen, onChoose, onChange }: SelectionProps) {
+  const jobs = chosen.length === 0 && search === "" ? "all" : chosen;
+  const isComplete = chosen.length === rows.length;
+  return (
+    <div class="selection">
+      <label class="check">
+        <input type="checkbox" checked={isComplete} indeterminate={chosen.length > 0 && !isComplete} onChange={() => onChoose(isComplete ? [] : rows)} />
+        Select the {formatCount(rows.length)} shown
+      </label>
+      <span class="muted" role="status">
+        {chosen.length > 0 && `${formatCount(chosen.length)} selected; the list does not refresh meanwhile`}
+      </span>
+      <div class="actions">
+        {Object.entries({ Retry: retryDead, Discard: discardDead }).map(([verb, change]) => (
+          <button key={verb} type="button" disabled={jobs !== "all" && jobs.length === 0} onClick={() => change(queue, jobs, onChange)}>
+            {verb} {jobs === "all" ? "all" : "selected"}
+          </button>
+        ))}
+      </div>
+    </div>
+  );
+}
+
+/** Rescheduling is left to the job's page, because a row has room for two buttons. */
+function JobActions({ queue, job, state, onChange }: JobsProps & { readonly job: ListedJob; readonly state: ListedState }) {
+  // The delayed jobs include the blocked ones, which have no time.
+  const changes = Object.entries(JOB_CHANGES[state === "delayed" && job.timeMs === undefined ? "blocked" : state]).filter(([verb]) => verb !== "Reschedule");
   return (
     <span class="row-actions">
-      {Object.entries(changes).map(([verb, change]) => (
-        <button key={verb} type="button" aria-label={`${verb} job ${job.id ?? formatPlace(job)}`} onClick={() => change(queue, job, onChange)}>
+      {changes.map(([verb, change]) => (
+        <button key={verb} type="button" aria-label={`${verb} job ${formatJob(job)}`} onClick={() => change(queue, job, onChange)}>
           {verb}
         </button>
       ))}

@@ -13,11 +13,14 @@ import { type Column, Table } from "../parts/table.js";
 import { cluster } from "../shell/cluster.js";
 import { usePolled } from "../shell/polled.js";
 import { pathOf, withQuery } from "../shell/requests.js";
-import { offersChanges, onGroup } from "../shell/rights.js";
+import { offersChanges, onGroup, onTopic } from "../shell/rights.js";
 import { links } from "../shell/route.js";
-import { askForJobId, deleteQueue, drainQueue, pauseQueue, resumeQueue } from "./queue-changes.js";
+import { changeQueueSettings } from "./change-queue-settings.js";
+import { askForJobId } from "./job-changes.js";
+import { deleteQueue, drainQueue, pauseQueue, resumeQueue } from "./queue-changes.js";
 import { Jobs } from "./queue-jobs.js";
 import { Schedules } from "./schedules.js";
+import { sendJob } from "./send-job.js";
 
 const POLL_MS = 2_000;
 const RATES = [
@@ -52,7 +55,11 @@ export function QueuePage({ topic, group }: { readonly topic: string; readonly g
             </div>
             <Schedules topic={topic} />
             <div class="columns">
-              <Properties title="Settings" rows={queueSettingRows(queue)} />
+              <Properties title="Settings" rows={queueSettingRows(queue)}>
+                <ActionButton needs={onGroup("alter", group)} onClick={() => changeQueueSettings(queue, onChange)}>
+                  Change settings
+                </ActionButton>
+              </Properties>
               <Properties title="Since the group was created" rows={queueTotalRows(queue)} />
             </div>
           </>
@@ -70,6 +77,9 @@ const Actions = ({ queue, onChange }: QueueProps & { readonly onChange: () => vo
   <>
     <ActionButton needs={onGroup("alter", queue.group)} isPrimary={queue.paused} onClick={() => (queue.paused ? resumeQueue : pauseQueue)(queue, onChange)}>
       {queue.paused ? "Resume" : "Pause"}
+    </ActionButton>
+    <ActionButton needs={onTopic("write", queue.topic)} onClick={() => sendJob(queue)}>
+      Send a job
     </ActionButton>
     <ActionButton needs={onGroup("alter", queue.group)} onClick={() => askForJobId(queue, onChange)}>
       Cancel a job
@@ -109,7 +119,7 @@ const Note = ({ children }: { readonly children: ComponentChildren }) => (
 );
 
 function QueueFigures({ queue, rates }: QueueProps & { readonly rates: QueueStatistics | undefined }) {
-  const { waiting, delayed, running, retrying, dead, heldKeys } = queue;
+  const { waiting, delayed, blocked, running, retrying, dead, heldKeys } = queue;
   const about = (count: number): string => formatReported(count, queue, formatAbout);
   return (
     <Figures
@@ -118,7 +128,7 @@ function QueueFigures({ queue, rates }: QueueProps & { readonly rates: QueueStat
         { name: "Running", value: about(running), more: `workers: ${formatWorkers(queue)}` },
         { name: "Retrying", value: about(retrying) },
         { name: "Dead letters", value: about(dead), ...(heldKeys > 0 && { more: `held keys: ${formatCount(heldKeys)}` }) },
-        { name: "Delayed", value: about(delayed) },
+        { name: "Delayed", value: about(delayed), ...(blocked > 0 && { more: `blocked: ${about(blocked)}` }) },
         { name: "Done", value: formatRate(rates?.donePerSecond), more: `failed: ${formatRate(rates?.failedPerSecond)}` },
       ]}
     />
@@ -186,10 +196,19 @@ const Workers = ({ queue }: QueueProps) => (
   </section>
 );
 
-const Properties = ({ title, rows }: { readonly title: string; readonly rows: readonly (readonly [name: string, value: string])[] }) => (
+const Properties = ({
+  title,
+  rows,
+  children,
+}: {
+  readonly title: string;
+  readonly rows: readonly (readonly [name: string, value: string])[];
+  readonly children?: ComponentChildren;
+}) => (
   <section>
     <header class="section-head">
       <h2>{title}</h2>
+      {children}
     </header>
     <dl class="properties">
       {rows.map(([name, value]) => (

@@ -1,5 +1,5 @@
 import { useSignal } from "@preact/signals";
-import type { Zone } from "../model/format.js";
+import { parseTimeField, type Zone } from "../model/format.js";
 import { measuredMs } from "../shell/cluster.js";
 import { zone } from "../shell/preferences.js";
 import { changeQuery } from "../shell/route.js";
@@ -21,13 +21,11 @@ function toField(ms: number, inZone: Zone): string {
   return Number.isFinite(ms) ? new Date(ms - shift).toISOString().slice(0, 19) : "";
 }
 
-const fromField = (text: string, inZone: Zone): number => Date.parse(inZone === "UTC" ? `${text}Z` : text);
-
 /** Returns the value of `from` in the address. Undefined if the offset or time is missing. */
 function fromOf(start: string, at: string): string | undefined {
   if (start === "newest") return undefined;
   if (start === "offset") return `offset:${/^\d+$/.test(at) ? at : 0}`;
-  if (start === "time") return Number.isNaN(fromField(at, zone.value)) ? undefined : `time:${fromField(at, zone.value)}`;
+  if (start === "time") return Number.isNaN(parseTimeField(at, zone.value)) ? undefined : `time:${parseTimeField(at, zone.value)}`;
   return start;
 }
 

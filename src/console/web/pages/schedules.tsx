@@ -1,34 +1,72 @@
+import { useSignal } from "@preact/signals";
+import { describeHolder } from "../../../base/queues/schedule-rules.js";
 import type { ListedSchedule, SchedulesAnswer } from "../../api/messages.js";
 import { plural } from "../model/format.js";
 import { formatRecurrence } from "../model/queues.js";
 import { confirmChange } from "../parts/confirm.js";
+import { Filter } from "../parts/filter.js";
 import { FromNow } from "../parts/from-now.js";
+import { ActionButton } from "../parts/permitted.js";
 import { type Column, Table } from "../parts/table.js";
 import { toast } from "../parts/toast.js";
 import { usePolled } from "../shell/polled.js";
-import { pathOf, post } from "../shell/requests.js";
+import { pathOf, post, withQuery } from "../shell/requests.js";
 import { mayChange, onTopic } from "../shell/rights.js";
+import { links } from "../shell/route.js";
+import { createSchedule, editSchedule } from "./edit-schedule.js";
 import { KeyAndValue } from "./preview.js";
+import { runSchedule } from "./send-job.js";
 
 const POLL_MS = 5_000;
+
+function When({ schedule }: { readonly schedule: ListedSchedule }) {
+  const { topic, overlap, missed, heldBy } = schedule;
+  return (
+    <span class="job-name recurrence">
+      {formatRecurrence(schedule)}
+      <small>
+        overlap: {overlap}, missed: {missed}
+      </small>
+      {heldBy !== undefined && (
+        <small>
+          Held back: {heldBy.group === "" ? describeHolder(heldBy) : <a href={links.job({ topic, group: heldBy.group }, heldBy)}>{describeHolder(heldBy)}</a>}
+        </small>
+      )}
+    </span>
+  );
+}
 
 const COLUMNS: readonly Column<ListedSchedule>[] = [
   { title: "Schedule", cell: ({ name }) => name },
   { title: "Value", cell: (schedule) => <KeyAndValue record={schedule} /> },
-  { title: "When", cell: formatRecurrence },
+  { title: "When", cell: (schedule) => <When schedule={schedule} /> },
   { title: "Priority", numeric: true, cell: ({ priority }) => priority },
   { title: "Next", numeric: true, cell: ({ nextMs, problem }) => (nextMs === undefined ? (problem ?? "never") : <FromNow timeMs={nextMs} />) },
 ];
 
-/** The schedules of a topic. Most topics have none, and then nothing is shown. */
+/** The schedules of a topic. Nothing is shown if there are none and the user cannot create one. */
 export function Schedules({ topic }: { readonly topic: string }) {
-  const { answer, retry } = usePolled<SchedulesAnswer>(pathOf("topics", topic, "schedules"), POLL_MS);
-  if (answer === undefined || answer.total === 0) return null;
+  const contains = useSignal("");
+  const { answer, retry } = usePolled<SchedulesAnswer>(withQuery(pathOf("topics", topic, "schedules"), { contains: contains.value }), POLL_MS);
+  /** Keeps the filter, and the focus in it, when its text is deleted. */
+  const wasFiltered = useSignal(false);
+  const needs = onTopic("write", topic);
+  if (answer === undefined || (answer.total === 0 && !wasFiltered.value && !mayChange(needs))) return null;
+  const filter = (text: string): void => {
+    contains.value = text;
+    wasFiltered.value = true;
+  };
   const { schedules, total } = answer;
   const actions: Column<ListedSchedule> = {
     title: "Actions",
     cell: (schedule) => (
       <span class="row-actions">
+        <button type="button" aria-label={`Run schedule ${schedule.name} now`} onClick={() => runSchedule(schedule)}>
+          Run
+        </button>
+        <button type="button" aria-label={`Change schedule ${schedule.name}`} onClick={() => editSchedule(schedule, retry)}>
+          Change
+        </button>
         <button type="button" aria-label={`Delete schedule ${schedule.name}`} onClick={() => deleteSchedule(schedule, retry)}>
           Delete
         </button>
@@ -39,13 +77,17 @@ export function Schedules({ topic }: { readonly topic: string }) {
     <section class="jobs">
       <header class="section-head">
         <h2>Schedules of the topic</h2>
+        {(total > schedules.length || wasFiltered.value) && <Filter label="Filter schedules by name" value={contains.value} onChange={filter} />}
+        <ActionButton needs={needs} onClick={() => createSchedule(topic, retry)}>
+          Create a schedule
+        </ActionButton>
       </header>
-      <Table label="Schedules" columns={mayChange(onTopic("write", topic)) ? [...COLUMNS, actions] : COLUMNS} rows={schedules} keyOf={({ name }) => name} />
-      {total > schedules.length && (
-        <p class="muted more">
-          and {plural(total - schedules.length, "more schedule")}: <code>quire schedule list --topic {topic}</code>
-        </p>
+      {total === 0 ? (
+        <p class="muted">No schedules.</p>
+      ) : (
+        <Table label="Schedules" columns={mayChange(needs) ? [...COLUMNS, actions] : COLUMNS} rows={schedules} keyOf={({ name }) => name} />
       )}
+      {total > schedules.length && <p class="muted more">and {plural(total - schedules.length, "more schedule")}</p>}
     </section>
   );
 }

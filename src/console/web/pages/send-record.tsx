@@ -1,23 +1,19 @@
-import { type Signal, signal, useSignal } from "@preact/signals";
-import type { NewData, NewRecord, WholeRecord } from "../../api/messages.js";
+import { signal, useSignal } from "@preact/signals";
+import type { NewData, NewRecord, SentAnswer, WholeRecord } from "../../api/messages.js";
 import { formatBytes } from "../model/format.js";
 import { base64Of, bytesOfHex } from "../model/hex.js";
 import { ActionRow } from "../parts/confirm.js";
 import { Dialog, openDialog } from "../parts/dialog.js";
+import { Field, useForm } from "../parts/field.js";
 import { toast } from "../parts/toast.js";
 import { pathOf, post } from "../shell/requests.js";
 import { links } from "../shell/route.js";
-
-interface Sent {
-  readonly partition: number;
-  readonly offset: number;
-}
 
 /** The number of records that this page has sent. */
 export const sentCount = signal(0);
 
 async function send(topic: string, record: NewRecord): Promise<void> {
-  const { partition, offset } = await post<Sent>(`${pathOf("topics", topic)}/records`, record);
+  const { partition, offset } = await post<SentAnswer>(`${pathOf("topics", topic)}/records`, record);
   sentCount.value++;
   toast(
     <>
@@ -32,21 +28,18 @@ async function send(topic: string, record: NewRecord): Promise<void> {
 export const sendRecord = (topic: string): void => openDialog(<SendRecord topic={topic} />);
 
 function SendRecord({ topic }: { readonly topic: string }) {
-  const key = useSignal("");
-  const partition = useSignal("");
-  const value = useSignal("");
-  const headers = useSignal("");
+  const [{ key, partition, value, headers }, bind] = useForm(() => ({ key: "", partition: "", value: "", headers: "" }));
   const isTombstone = useSignal(false);
-  const lines = headers.value.split("\n").filter((line) => line.trim() !== "");
+  const lines = headers.split("\n").filter((line) => line.trim() !== "");
   const badLine = lines.find((line) => !/^[^:]+:/.test(line));
-  const isPartition = /^\d*$/.test(partition.value);
+  const isPartition = /^\d*$/.test(partition);
   return (
     <Dialog title={`Send a record to ${topic}`} wide>
       <div class="side-by-side">
-        <Field label="Key" text={key} note="Records with the same key keep their order." />
-        <Field label="Partition" text={partition} placeholder="by key" note={isPartition ? "" : "Use a whole number."} />
+        <Field label="Key" {...bind("key")} note="Records with the same key keep their order." />
+        <Field label="Partition" {...bind("partition")} placeholder="by key" note={isPartition ? "" : "Use a whole number."} />
       </div>
-      {!isTombstone.value && <Field label="Value" text={value} rows={8} />}
+      {!isTombstone.value && <Field label="Value" {...bind("value")} rows={8} />}
       <label class="check">
         <input
           type="checkbox"
@@ -58,23 +51,23 @@ function SendRecord({ topic }: { readonly topic: string }) {
       </label>
       <Field
         label="Headers"
-        text={headers}
+        {...bind("headers")}
         rows={2}
         placeholder="name: value"
         note={badLine === undefined ? "One in each line." : `“${badLine}” lacks a colon after the name.`}
       />
       <p>
-        This adds a record{key.value === "" ? " without a key" : ""} to {partition.value === "" ? "" : `partition ${partition.value} of `}
+        This adds a record{key === "" ? " without a key" : ""} to {partition === "" ? "" : `partition ${partition} of `}
         <code>{topic}</code>. All consumers of the topic get it, and it cannot be taken back.
       </p>
       <ActionRow
         action="Send"
-        isReady={badLine === undefined && isPartition && !(isTombstone.value && key.value === "")}
+        isReady={badLine === undefined && isPartition && !(isTombstone.value && key === "")}
         run={() =>
           send(topic, {
-            ...(partition.value !== "" && { partition: Number(partition.value) }),
-            ...(key.value !== "" && { key: asText(key.value) }),
-            ...(!isTombstone.value && { value: asText(value.value) }),
+            ...(partition !== "" && { partition: Number(partition) }),
+            ...(key !== "" && { key: asText(key) }),
+            ...(!isTombstone.value && { value: asText(value) }),
             headers: lines.map(headerOf),
           })
         }
@@ -88,30 +81,6 @@ const asText = (data: string): NewData => ({ encoding: "text", data });
 function headerOf(line: string): { readonly name: string; readonly value: NewData } {
   const colon = line.indexOf(":");
   return { name: line.slice(0, colon).trim(), value: asText(line.slice(colon + 1).trim()) };
-}
-
-interface FieldProps {
-  readonly label: string;
-  readonly text: Signal<string>;
-  /** Makes the field a text area with this height. */
-  readonly rows?: number;
-  readonly placeholder?: string;
-  readonly note?: string;
-}
-
-function Field({ label, text, rows, placeholder = "", note = "" }: FieldProps) {
-  const onInput = ({ currentTarget }: { readonly currentTarget: HTMLInputElement | HTMLTextAreaElement }): void => {
-    text.value = currentTarget.value;
-  };
-  const id = `send-${label}`;
-  const common = { id, class: "mono", value: text.value, placeholder, spellcheck: false, onInput };
-  return (
-    <label for={id}>
-      {label}
-      {rows === undefined ? <input type="text" autocomplete="off" {...common} /> : <textarea rows={rows} {...common} />}
-      {note !== "" && <small>{note}</small>}
-    </label>
-  );
 }
 
 const newData = ({ kind, preview }: WholeRecord["key"]): NewData =>

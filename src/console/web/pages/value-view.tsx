@@ -1,7 +1,7 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
-import type { Data } from "../../api/messages.js";
+import type { Data, WholeRecord } from "../../api/messages.js";
 import { formatBytes } from "../model/format.js";
 import { bytesOfHex, hexLines } from "../model/hex.js";
 import { type JsonNode, parseJsonTree } from "../model/json-tree.js";
@@ -16,6 +16,7 @@ const NAMES: Readonly<Record<View, string>> = { json: "JSON", text: "Text", hex:
 const WHOLE_BYTES_MAX = 1_000_000;
 
 export const isWhole = ({ bytes }: Data): boolean => bytes <= WHOLE_BYTES_MAX;
+export const isWholeRecord = ({ key, value, headers }: WholeRecord): boolean => [key, value, ...headers.map((header) => header.value)].every(isWhole);
 
 /** A value as a JSON tree, as text or as hexadecimal digits: always as text nodes, never as markup. */
 export function ValueView({ data, actions }: { readonly data: Data; readonly actions?: ComponentChildren }) {

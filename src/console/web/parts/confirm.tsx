@@ -69,7 +69,7 @@ export function ActionRow<Answer>({
     }
   };
   return (
-    <>
+    <div class="dialog-end">
       {error.value !== undefined && (
         <p class="note bad" role="alert">
           {error.value}
@@ -83,6 +83,6 @@ export function ActionRow<Answer>({
           {action}
         </button>
       </footer>
-    </>
+    </div>
   );
 }

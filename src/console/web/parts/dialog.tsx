@@ -34,6 +34,13 @@ export function DialogPlace() {
   );
 }
 
+/** Ends a dialog that has no other buttons. */
+export const CloseRow = () => (
+  <form method="dialog" class="actions">
+    <button type="submit">Close</button>
+  </form>
+);
+
 /** A modal dialog. The browser keeps the focus inside, and gives it back afterwards. */
 export function Dialog({ title, children, wide = false }: { readonly title: string; readonly children: ComponentChildren; readonly wide?: boolean }) {
   const element = useRef<HTMLDialogElement>(null);

@@ -11,6 +11,12 @@ export interface Column<Item> {
   readonly order?: string;
 }
 
+interface Selection<Item> {
+  readonly chosen: readonly Item[];
+  readonly onChoose: (items: readonly Item[]) => void;
+  readonly labelOf: (item: Item) => string;
+}
+
 interface TableProps<Item> {
   /** Names the table for screen readers. */
   readonly label: string;
@@ -24,10 +30,12 @@ interface TableProps<Item> {
   readonly onOrder?: (order: string) => void;
   /** Marks a row, for example because a link points to it. */
   readonly isMarked?: (item: Item) => boolean;
+  /** Gives each row a checkbox. */
+  readonly selection?: Selection<Item> | undefined;
 }
 
 /** A table whose rows become cards of two lines on narrow screens. The roles are explicit, because browsers drop those of tables with another layout. */
-export function Table<Item>({ label, columns, rows, keyOf, href, order, onOrder, isMarked }: TableProps<Item>) {
+export function Table<Item>({ label, columns, rows, keyOf, href, order, onOrder, isMarked, selection }: TableProps<Item>) {
   const [name, ...others] = columns;
   if (name === undefined) return null;
   return (
@@ -41,8 +49,9 @@ export function Table<Item>({ label, columns, rows, keyOf, href, order, onOrder,
       </thead>
       <tbody role="rowgroup">
         {rows.map((item) => (
-          <tr key={keyOf(item)} role="row" class={isMarked?.(item) ? "marked" : ""} onClick={href && openRow}>
+          <tr key={keyOf(item)} role="row" class={isMarked?.(item) || selection?.chosen.includes(item) ? "marked" : ""} onClick={href && openRow}>
             <th scope="row" role="rowheader">
+              {selection !== undefined && <RowCheck item={item} {...selection} />}
               {href === undefined ? name.cell(item) : <RowLink href={href(item)}>{name.cell(item)}</RowLink>}
             </th>
             {others.map((column) => (
@@ -57,6 +66,16 @@ export function Table<Item>({ label, columns, rows, keyOf, href, order, onOrder,
   );
 }
 
+function RowCheck<Item>({ item, chosen, onChoose, labelOf }: Selection<Item> & { readonly item: Item }) {
+  const isChosen = chosen.includes(item);
+  const toggle = (): void => onChoose(isChosen ? chosen.filter((other) => other !== item) : [...chosen, item]);
+  return (
+    <label class="row-check">
+      <input type="checkbox" aria-label={labelOf(item)} checked={isChosen} onChange={toggle} />
+    </label>
+  );
+}
+
 const RowLink = ({ href, children }: { readonly href: string; readonly children: ComponentChildren }) => (
   <a href={href} data-row="">
     {children}
@@ -66,7 +85,7 @@ const RowLink = ({ href, children }: { readonly href: string; readonly children:
 /** A click anywhere in a row opens its link, unless it ends the selection of text or hits another control. */
 function openRow(event: MouseEvent): void {
   const { target, currentTarget } = event;
-  if (!(target instanceof Element) || !(currentTarget instanceof Element) || target.closest("a, button, details") !== null) return;
+  if (!(target instanceof Element) || !(currentTarget instanceof Element) || target.closest("a, button, details, label") !== null) return;
   if (getSelection()?.isCollapsed === false) return;
   currentTarget.querySelector<HTMLAnchorElement>("a[data-row]")?.click();
 }

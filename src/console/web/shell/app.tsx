@@ -7,6 +7,7 @@ import { Brokers } from "../pages/brokers.js";
 import { Connections } from "../pages/connections.js";
 import { GroupPage } from "../pages/group.js";
 import { Groups } from "../pages/groups.js";
+import { JobPage } from "../pages/job.js";
 import { Login } from "../pages/login.js";
 import { Mqtt } from "../pages/mqtt.js";
 import { Overview } from "../pages/overview.js";
@@ -66,15 +67,15 @@ function Frame() {
 }
 
 /** Returns the permissions without which a view has nothing to show. Lists need none, because brokers filter them. */
-function needsOf([view = "", name, part]: Route["segments"]): readonly Permission[] {
+function needsOf([view = "", name, part, detail]: Route["segments"]): readonly Permission[] {
   if (view === "topics" && name !== undefined) return [onTopic(part === "records" ? "read" : "describe", name)];
   if (view === "groups" && name !== undefined) return [onGroup("describe", name)];
-  if (view === "queues" && name !== undefined && part !== undefined) return [onGroup("describe", part), onTopic("describe", name)];
+  if (view === "queues" && name !== undefined && part !== undefined) return [onGroup("describe", part), onTopic(detail === "job" ? "read" : "describe", name)];
   return view === "transactions" || view === "connections" || view === "mqtt" || view === "brokers" ? [DESCRIBE_CLUSTER] : [];
 }
 
 function View({ route: { segments, query } }: { readonly route: Route }) {
-  const [view = "", name, part] = segments;
+  const [view = "", name, part, detail] = segments;
   const kafkaGroup = query.get("kafka");
   const missing = needsOf(segments).find(lacks);
   if (missing !== undefined) {
@@ -86,7 +87,13 @@ function View({ route: { segments, query } }: { readonly route: Route }) {
   }
   if (view === "topics" && name !== undefined) return part === "records" ? <Records key={name} topic={name} /> : <TopicPage key={name} name={name} />;
   if (view === "groups" && name !== undefined) return <GroupPage key={name} name={name} />;
-  if (view === "queues" && name !== undefined && part !== undefined) return <QueuePage key={`${name} ${part}`} topic={name} group={part} />;
+  if (view === "queues" && name !== undefined && part !== undefined) {
+    return detail === "job" ? (
+      <JobPage key={`${name} ${part} ${query}`} topic={name} group={part} query={query} />
+    ) : (
+      <QueuePage key={`${name} ${part}`} topic={name} group={part} />
+    );
+  }
   if (view === "" || view === "login") return <Overview />;
   if (view === "topics") return <Topics />;
   if (view === "groups") return kafkaGroup === null ? <Groups /> : <GroupPage key={`kafka ${kafkaGroup}`} name={kafkaGroup} kafka />;

@@ -1,4 +1,4 @@
-import { Dialog, openDialog } from "../parts/dialog.js";
+import { CloseRow, Dialog, openDialog } from "../parts/dialog.js";
 
 const KEYS: readonly (readonly [key: string, effect: string])[] = [
   ["/", "Filter or search"],
@@ -21,9 +21,7 @@ export const showKeys = (): void =>
           </div>
         ))}
       </dl>
-      <form method="dialog" class="actions">
-        <button type="submit">Close</button>
-      </form>
+      <CloseRow />
     </Dialog>,
   );
 

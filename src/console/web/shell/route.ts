@@ -1,4 +1,5 @@
 import { signal } from "@preact/signals";
+import type { JobPlace } from "../../../client/index.js";
 import { pathOf, withQuery } from "./requests.js";
 
 /** The page's address: its decoded path segments and its parameters. */
@@ -45,6 +46,9 @@ export const links = {
   group: ({ group, kafka }: { readonly group: string; readonly kafka?: boolean | undefined }): string =>
     kafka ? `/groups?${new URLSearchParams({ kafka: group })}` : pathOf("groups", group),
   queue: (topic: string, group: string): string => pathOf("queues", topic, group),
+  /** An id is a parameter, because it can be any text. */
+  job: ({ topic, group }: { readonly topic: string; readonly group: string }, job: string | JobPlace): string =>
+    withQuery(pathOf("queues", topic, group, "job"), typeof job === "string" ? { id: job } : { partition: job.partition, offset: job.offset }),
   broker: (nodeId: number): string => withQuery("/brokers", { broker: nodeId }),
   /** These texts are parameters, because they can contain slashes. */
   mqtt: (kind: "client" | "group" | "message", text: string): string => withQuery("/mqtt", { [kind]: text }),

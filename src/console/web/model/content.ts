@@ -1,0 +1,49 @@
+import type { Data, NewData } from "../../api/messages.js";
+import { base64Of, bytesOfHex } from "./hex.js";
+
+/** A key, a value or the value of a header while it is edited. */
+export interface Content {
+  readonly format: "none" | "text" | "hex";
+  readonly text: string;
+}
+
+/** Browsers hide control characters, and replace a carriage return in a field with a line feed. */
+const UNEDITABLE = /[^\P{Cc}\t\n]/u;
+
+function bytesOf({ format, text }: Content): Uint8Array | undefined {
+  if (format !== "hex") return new TextEncoder().encode(text);
+  const digits = text.replace(/\s/g, "");
+  return digits.length % 2 === 0 && /^[0-9a-f]*$/i.test(digits) ? bytesOfHex(digits) : undefined;
+}
+
+const asHex = (bytes: Uint8Array): Content => ({ format: "hex", text: Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ") });
+
+function asText(bytes: Uint8Array): Content | undefined {
+  try {
+    const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
+    return UNEDITABLE.test(text) ? undefined : { format: "text", text };
+  } catch {
+    return undefined;
+  }
+}
+
+/** The preview must hold all of the data. */
+export function editable({ kind, preview }: Data): Content {
+  if (kind === "none") return { format: "none", text: "" };
+  const bytes = kind === "binary" ? bytesOfHex(preview) : new TextEncoder().encode(preview);
+  return asText(bytes) ?? asHex(bytes);
+}
+
+/** Returns the same bytes in another format, or undefined if that format cannot hold them. */
+export function converted(content: Content, format: "text" | "hex"): Content | undefined {
+  const bytes = bytesOf(content);
+  return bytes && (format === "hex" ? asHex(bytes) : asText(bytes));
+}
+
+export const isValidContent = (content: Content): boolean => bytesOf(content) !== undefined;
+
+/** Undefined for no content, and for invalid content. */
+export function newDataOf(content: Content): NewData | undefined {
+  const bytes = content.format === "none" ? undefined : bytesOf(content);
+  return bytes && { encoding: "base64", data: base64Of(bytes) };
+}
