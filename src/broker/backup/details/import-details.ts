@@ -60,7 +60,7 @@ async function importGroup(dispatcher: Dispatcher, { finished, moved }: GroupDet
     return history === undefined || (isMoved(history) && history.dueMs !== dueMs);
   });
   changed.sort(([a], [b]) => a - b);
-  const request = { kind: "reschedule", group, partition: partition.partition, delayMs: 0 } as const;
+  const request = { kind: "reschedule", topic: partition.topic, group, partition: partition.partition, delayMs: 0 } as const;
   // A mirror may add a full set of moved jobs before it finishes the previous one. Beyond that, a refusal would stop the progress that makes room.
   while (changed.length > 0 && !state.isFull) {
     await Promise.all(
