@@ -71,7 +71,11 @@ export const transactionMutants: readonly Mutant[] = [
   mutant("rule 8: an abort leaves its records in the queue groups", [QUEUE_STATE, "group.omit(from, to);", ";"]),
   leftTo(
     STATE_TESTS,
-    mutant("rule 8: a queue group that begins gets the records of earlier aborts", [QUEUE_STATE, "group.omit(start, aborted.nextGap(start));", ""]),
+    mutant("rule 8: a queue group that begins gets the records of earlier aborts", [
+      "broker/queues/state/omit-aborted.js",
+      "group.omit(start, aborted.nextGap(start));",
+      "",
+    ]),
   ),
   mutant("rule 9: a client commits after a refused hold", [
     "client/transaction/attempt-commit.js",
