@@ -124,7 +124,7 @@ const inOrder: readonly Mutant[] = [
 const inTime: readonly Mutant[] = [
   mutant(
     "a new leader forgets when retries are due",
-    [RESTORE, "holdsKey ? 0 : key, dueMs);", "holdsKey ? 0 : key, 0);"],
+    [RESTORE, "holdsKey ? 0 : key, dueMs,", "holdsKey ? 0 : key, 0,"],
     [DRAFTER, "job.dueMs > nowMs", "false"],
   ),
   mutant("a snapshot does not contain the delays", [STATE, "this.marks.read(reader);", "new Marks().read(reader);"]),

@@ -31,15 +31,14 @@ export class JobDrafter {
     const offset = slots.offsets[slot] as number;
     const job = state.tried.get(offset);
     if (!state.isWaiting(offset) || leases.granting.has(offset) || this.#unfit.has(offset) || limits?.isLeaving(offset)) return "dropped";
-    // A dead letter that was retried must wait for its key in its new place, even if a slot from its former life is left.
-    if (job !== undefined && job.key !== 0 && !job.holdsKey && (slots.keys[slot] === 0 || !lanes.isTried(slot))) return "dropped";
+    if (job !== undefined && lanes.isFormerPlace(slot, job)) return "dropped";
     if (job !== undefined && job.dueMs > nowMs) {
       // Cluster time may have been set back.
       addTried(lanes, offset, job);
       return "dropped";
     }
     const inFlow = this.flows?.jobs.get(offset);
-    // A parent that was retried or rescheduled returns when its children have passed.
+    // A parent that was retried returns when its children have passed.
     if (inFlow !== undefined && inFlow.unmet > 0) return "dropped";
     const batch = this.#loader.find(offset);
     if (batch === undefined) {

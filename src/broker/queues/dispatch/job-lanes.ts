@@ -1,4 +1,5 @@
 import type { PrioritySet } from "../../../base/queues/priority-share.js";
+import type { TriedJob } from "../state/tried-jobs.js";
 import { DueHeap } from "./due-heap.js";
 import { FairLane, RecentTenants } from "./fair-lane.js";
 import { FifoLane } from "./fifo-lane.js";
@@ -26,6 +27,8 @@ export class JobLanes {
   readonly #lanes: (FairLane | FifoLane | undefined)[] = [];
   /** Undefined if the lanes are first in, first out. */
   readonly #recent: RecentTenants | undefined;
+  /** The newest slot of each job with a history that waits for its key. */
+  #places: WeakMap<TriedJob, number> | undefined;
   #priorities: PrioritySet = 0;
   #ready = 0;
 
@@ -87,18 +90,27 @@ export class JobLanes {
     return this.#delayed.offsetsUntil(timeMs, countMax);
   }
 
-  /** Adds a job that has not begun. `key` is 0 unless the job must wait for its key. `dueMs` is 0 if the job is due. An extra job takes no `room`. */
-  add(offset: number, priority: number, key: number, tenant: number, dueMs: number, isExtra = false, fingerprint = UNKNOWN): void {
+  /** Adds a job that has not begun, and returns its slot. `key` is 0 unless the job must wait for its key. `dueMs` is 0 if the job is due. An extra job takes no `room`. */
+  add(offset: number, priority: number, key: number, tenant: number, dueMs: number, isExtra = false, fingerprint = UNKNOWN): number {
     const slot = this.slots.create(offset, priority, key, tenant, isExtra);
     if (key !== 0) this.keys.setFingerprint(slot, fingerprint);
     if (dueMs === 0) this.#admit(slot);
     // A rescheduled job joins the line of its key like a delayed one, also when a new leader restores that line.
     else (tenant === TRIED && key === 0 ? this.#retries : this.#delayed).push(dueMs, slot);
+    return slot;
   }
 
   /** Adds a job with a history. `key` is 0 if the job still holds its key. */
-  addTried(offset: number, priority: number, key: number, dueMs: number): void {
-    this.add(offset, priority, key, TRIED, dueMs);
+  addTried(offset: number, priority: number, key: number, dueMs: number, history?: TriedJob): void {
+    const slot = this.add(offset, priority, key, TRIED, dueMs);
+    if (key === 0 || history === undefined) return;
+    this.#places ??= new WeakMap();
+    this.#places.set(history, slot);
+  }
+
+  /** Whether the slot is left from before its job was retried or rescheduled. The job must wait for its key in its new place. */
+  isFormerPlace(slot: number, history: TriedJob): boolean {
+    return history.key !== 0 && !history.holdsKey && this.#places?.get(history) !== slot;
   }
 
   /** Whether the slot comes from `addTried`. */

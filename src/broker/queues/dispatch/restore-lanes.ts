@@ -11,6 +11,7 @@ export function restoreLanes(lanes: JobLanes, state: GroupState): void {
   for (const [offset, job] of waiting) addTried(lanes, offset, job);
 }
 
-export function addTried(lanes: JobLanes, offset: number, { priority, key, holdsKey, dueMs }: TriedJob): void {
-  lanes.addTried(offset, priority, holdsKey ? 0 : key, dueMs);
+export function addTried(lanes: JobLanes, offset: number, job: TriedJob): void {
+  const { priority, key, holdsKey, dueMs } = job;
+  lanes.addTried(offset, priority, holdsKey ? 0 : key, dueMs, job);
 }

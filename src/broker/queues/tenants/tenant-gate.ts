@@ -92,7 +92,7 @@ export class TenantGate implements TenantObserver {
     if (signatureOf(limits) !== signatureOf(this.#limits)) this.#endSession();
     this.#limits = limits;
     const loaded = this.#loader.take("tenants");
-    if (!this.#unfit.isFull && this.#lanes?.sort((offset) => this.#identify(offset, loaded))) this.#expectsAnswer = true;
+    if (!this.#unfit.isFull && this.#lanes?.sort((offset, slot) => this.#identify(offset, slot, loaded))) this.#expectsAnswer = true;
   }
 
   /** Called every second. */
@@ -234,9 +234,12 @@ export class TenantGate implements TenantObserver {
     return times;
   }
 
-  #identify(offset: number, loaded: JobBatch | undefined): Identity {
+  #identify(offset: number, slot: number, loaded: JobBatch | undefined): Identity {
     const { state, partition } = this.#owner;
     if (!state.isWaiting(offset) || this.#unfit.has(offset)) return "dropped";
+    // These return in another slot. Until their tenant has a permit, this one would keep their key from jobs of other tenants.
+    const history = state.tried.get(offset);
+    if (history !== undefined && (this.#lanes?.isFormerPlace(slot, history) || partition.state.flows?.blocked.has(offset))) return "dropped";
     const records = this.#loader.find(offset) ?? withRecord(loaded, offset);
     if (records === undefined) {
       this.#loader.load(offset, "tenants", this.#lanes);

@@ -98,14 +98,14 @@ export class TenantLanes extends JobLanes {
   }
 
   /** Moves jobs from their lanes to their lines, as far as the window allows. Returns how many. */
-  sort(identify: (offset: number) => Identity): number {
+  sort(identify: (offset: number, slot: number) => Identity): number {
     if (this.#tenants.length > this.slots.offsets.length) this.#tenants = NO_FLOAT64S;
     let count = 0;
     for (let priority = highestOf(super.priorities); priority >= 0; priority--) {
       for (; (this.#window[priority] as number) > 0; (this.#window[priority] as number)--, count++) {
         const slot = super.take(priority, this.isTriedOnly);
         if (slot === EMPTY) break;
-        const tenant = identify(this.slots.offsets[slot] as number);
+        const tenant = identify(this.slots.offsets[slot] as number, slot);
         if (tenant === "unread") {
           super.putBack(slot);
           return count;
