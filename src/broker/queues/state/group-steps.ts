@@ -224,9 +224,9 @@ export class GroupSteps {
       this.#group.leased.delete(offset);
       const job = this.#group.tried.get(offset);
       if (step.ending === "done") return this.#finish(offset, "done", lease.keyAt(position));
-      if (job?.isCancelled === true) return this.#finish(offset, "cancelled", lease.keyAt(position));
+      if (job?.isCancelled === true) return this.#finish(offset, "cancelled", lease.keyAt(position), step.ending !== "released");
       // Another attempt could undo the work of the job that replaces this one.
-      if (this.#context.replaced?.has(offset)) return this.#finish(offset, "cancelled", lease.keyAt(position));
+      if (this.#context.replaced?.has(offset)) return this.#finish(offset, "cancelled", lease.keyAt(position), step.ending !== "released");
       return this.#endAttempt(offset, step, job ?? { ...UNTRIED, priority: lease.priorityAt(position), key: lease.keyAt(position) });
     });
     if (lease !== undefined) this.#tidy(lease);
@@ -365,12 +365,15 @@ export class GroupSteps {
     return true;
   }
 
-  /** @param leasedKey the key of a job that was running */
-  #finish(offset: number, how: Finish, leasedKey = 0): true {
+  /**
+   * @param leasedKey the key of a job that was running
+   * @param endsAttempt whether the job ends with an attempt that its history does not count
+   */
+  #finish(offset: number, how: Finish, leasedKey = 0, endsAttempt = false): true {
     const { observer } = this.#context;
     const job = this.#group.tried.get(offset);
     if (job !== undefined) this.#group.tried.delete(offset);
-    this.#group.finish(offset, offset + 1, how, job);
+    this.#group.finish(offset, offset + 1, how, endsAttempt ? { ...(job ?? UNTRIED), attempts: (job?.attempts ?? 0) + 1 } : job);
     observer?.finished(offset, how, job);
     const key = job?.holdsKey === true ? job.key : leasedKey;
     if (key !== 0) observer?.keyFreed(key, offset);
