@@ -20,15 +20,15 @@ const options = await yargs(hideBin(process.argv))
     only: { type: "string", requiresArg: true, describe: `Only mistakes with this text in their name, or in this part: ${PARTS.join(", ")}` },
     seeds: { type: "number", requiresArg: true, default: 200, describe: "Number of seeds within which each mistake must be found" },
     minutes: { type: "number", requiresArg: true, default: 0.5, describe: "Simulated time with faults in each run" },
-    jobs: { type: "number", requiresArg: true, default: 2, describe: "Number of processes" },
+    processes: { type: "number", requiresArg: true, default: 2, describe: "Number of processes" },
   })
-  .example("$0 --only storage --jobs 2", "mistakes in the storage")
+  .example("$0 --only storage --processes 2", "mistakes in the storage")
   .strict()
   .version(false)
   .parseAsync();
 
 /** The option of `npm run sim` that selects the clients. */
-const WORKLOADS = ["queues", "transactions", "compaction", "amqp", "mqtt", "operations"] as const;
+const WORKLOADS = ["queues", "transactions", "compaction", "amqp", "mqtt", "jobs", "operations"] as const;
 type Workload = (typeof WORKLOADS)[number] | undefined;
 
 interface Finding {
@@ -39,7 +39,7 @@ interface Finding {
   readonly seed?: number;
 }
 
-const { only, seeds, minutes, jobs } = options;
+const { only, seeds, minutes, processes } = options;
 const chosen = ALL_MUTANTS.filter(({ part, name }) => only === undefined || part === only || name.includes(only));
 if (chosen.length === 0) {
   console.error(`no mistake and no part has the name ${JSON.stringify(only)}; the parts are ${PARTS.join(", ")}`);
@@ -86,7 +86,7 @@ async function isSound(seed: number, workload: Workload): Promise<boolean> {
 async function firstFailure(seeds: readonly number[], workload: Workload, worker?: string): Promise<Failure | undefined> {
   const failures: Failure[] = [];
   await runSeeds(
-    { seeds, jobs, minutes, ...(workload && { [workload]: true }), mode: () => "within", stopAtFirst: true, ...(worker !== undefined && { worker }) },
+    { seeds, processes, minutes, ...(workload && { [workload]: true }), mode: () => "within", stopAtFirst: true, ...(worker !== undefined && { worker }) },
     (failure) => failures.push(failure),
   );
   return failures.sort((a, b) => a.seed - b.seed)[0];

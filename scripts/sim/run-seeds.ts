@@ -10,7 +10,7 @@ const WORKER = fileURLToPath(new URL("./worker.js", import.meta.url));
 export interface SeedsOptions {
   /** They start in this order. */
   readonly seeds: readonly number[];
-  readonly jobs: number;
+  readonly processes: number;
   readonly minutes: number;
   readonly mode: (seed: number) => Mode;
   readonly pace?: number | undefined;
@@ -20,6 +20,7 @@ export interface SeedsOptions {
   readonly compaction?: boolean | undefined;
   readonly amqp?: boolean | undefined;
   readonly mqtt?: boolean | undefined;
+  readonly jobs?: boolean | undefined;
   readonly operations?: boolean | undefined;
   /** Whether to start no more seeds after a violation. */
   readonly stopAtFirst?: boolean;
@@ -29,9 +30,25 @@ export interface SeedsOptions {
 
 export const seedsFrom = (first: number, count: number): number[] => Array.from({ length: count }, (_, at) => first + at);
 
-/** Runs seeds in `jobs` processes. Calls `onFailure` for each violation. */
+/** Runs seeds in `processes` processes. Calls `onFailure` for each violation. */
 export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failure) => void): Promise<Total> {
-  const { seeds, jobs, minutes, mode, pace, brokers, queues, transactions, compaction, amqp, mqtt, operations, stopAtFirst = false, worker = WORKER } = options;
+  const {
+    seeds,
+    processes,
+    minutes,
+    mode,
+    pace,
+    brokers,
+    queues,
+    transactions,
+    compaction,
+    amqp,
+    mqtt,
+    jobs,
+    operations,
+    stopAtFirst = false,
+    worker = WORKER,
+  } = options;
   const startMs = performance.now();
   const tally = emptyTally();
   const progress = showProgressBar("seeds");
@@ -42,7 +59,7 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
     try {
       for (const seed of unstarted) {
         if (stopAtFirst && violations > 0) return;
-        const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, operations };
+        const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, jobs, operations };
         const answer = await child.call("run", task);
         done += 1;
         addTally(tally, answer.tally);
@@ -57,7 +74,7 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
     }
   };
   try {
-    await Promise.all(Array.from({ length: Math.min(jobs, seeds.length) }, work));
+    await Promise.all(Array.from({ length: Math.min(processes, seeds.length) }, work));
   } finally {
     progress.stop();
   }

@@ -45,3 +45,14 @@ function clipped(text: string): string {
   const line = text.replaceAll("\n", " ");
   return line.length <= LINE_CHARACTERS_MAX ? line : `${line.slice(0, LINE_CHARACTERS_MAX - 1)}…`;
 }
+
+export const unexpectedError = (thrown: unknown): Violation => {
+  const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+  return new Violation({
+    invariant: "no unexpected error occurs",
+    subject: error.name,
+    expected: "success or a QuireError",
+    actual: error.message,
+    evidence: (error.stack ?? "").split("\n").slice(1, 12),
+  });
+};

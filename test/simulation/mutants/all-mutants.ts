@@ -9,6 +9,7 @@ import { flowMutants } from "./flow-mutants.js";
 import { followMutants } from "./follow-mutants.js";
 import { groupMutants } from "./group-mutants.js";
 import { jobIdMutants } from "./job-id-mutants.js";
+import { jobsMutants } from "./jobs-mutants.js";
 import { mqttMutants } from "./mqtt-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { operationMutants } from "./operation-mutants.js";
@@ -50,6 +51,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...compactionMutants,
   ...amqpMutants,
   ...mqttMutants,
+  ...jobsMutants,
   ...writeMutants,
   ...consensusMutants,
 ];

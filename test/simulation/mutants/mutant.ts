@@ -28,6 +28,7 @@ export const PARTS = [
   "compaction",
   "amqp",
   "mqtt",
+  "jobs",
   "operations",
   "streams",
 ] as const;

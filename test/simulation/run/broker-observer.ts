@@ -98,12 +98,13 @@ export class BrokerObserver implements ReplicaManagerObserver {
   }
 
   #observeMachine(id: ReplicaSetId, machine: StateMachine): void {
-    const { names, groups, queues, transactions, compaction, trims, producers } = this.#options.cluster.options;
+    const { names, groups, queues, transactions, compaction, jobs, trims, producers } = this.#options.cluster.options;
     if (machine instanceof MetadataMachine) {
       this.#metadata = machine;
       names.watch(machine);
       groups?.observeMetadata(machine);
       queues?.observeMetadata(machine);
+      jobs?.observeMetadata(machine);
       return;
     }
     trims.observe(id, machine);
@@ -113,11 +114,12 @@ export class BrokerObserver implements ReplicaManagerObserver {
     queues?.observePartition(id, machine);
     transactions?.observePartition(id, machine, this.#options.process);
     compaction?.observePartition(id, machine);
+    jobs?.observePartition(id, machine);
   }
 
   #observeProposals(replica: LocalReplica, checker: ReplicaSetChecker): void {
     const { cluster, process } = this.#options;
-    const { world, queues, transactions, compaction } = cluster.options;
+    const { world, queues, transactions, compaction, jobs } = cluster.options;
     this.#observed.add(replica);
     const propose = replica.propose.bind(replica);
     replica.propose = (proposal, done, options) => {
@@ -125,6 +127,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
       const refused = queues?.proposed(replica.replicaSetId, replica.term, proposal);
       transactions?.proposed(replica.replicaSetId, proposal);
       compaction?.proposed(proposal);
+      jobs?.proposed(replica.replicaSetId, replica.term, proposal);
       propose(
         proposal,
         (outcome) => {

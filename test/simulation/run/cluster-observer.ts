@@ -15,6 +15,7 @@ import { BrokerObserver } from "./broker-observer.js";
 import { replicasBySet } from "./cluster-state.js";
 import type { CompactionObserver } from "./compaction/compaction-observer.js";
 import type { GroupObserver } from "./group-observer.js";
+import type { JobsObserver } from "./jobs/jobs-observer.js";
 import type { PartitionNames } from "./partition-names.js";
 import type { ProducerObserver } from "./producer-observer.js";
 import type { QueueObserver } from "./queues/queue-observer.js";
@@ -34,6 +35,8 @@ export interface ClusterObserverOptions {
   readonly transactions: TransactionObserver | undefined;
   /** Undefined in a run without a compacted topic. */
   readonly compaction: CompactionObserver | undefined;
+  /** Undefined in a run without `--jobs`. */
+  readonly jobs: JobsObserver | undefined;
 }
 
 /** Reports everything that happens in the brokers to the checkers of their replica sets. */

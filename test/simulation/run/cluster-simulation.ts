@@ -4,7 +4,7 @@ import { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import { checkAmqpSafety, findUnfinished } from "../checkers/amqp/check-amqp.js";
 import { checkHistory } from "../checkers/check-history.js";
 import type { AnomalyName } from "../checkers/client-history.js";
-import { Violation } from "../checkers/violation.js";
+import { unexpectedError, Violation } from "../checkers/violation.js";
 import { World } from "../kernel/world.js";
 import { AmqpClients } from "./amqp/amqp-clients.js";
 import { ClusterObserver } from "./cluster-observer.js";
@@ -17,6 +17,8 @@ import { FinalReads } from "./final-reads.js";
 import { GroupClients } from "./group-clients.js";
 import { GroupObserver } from "./group-observer.js";
 import { HistoryRecorder } from "./history-recorder.js";
+import { JobsClients } from "./jobs/jobs-clients.js";
+import { JobsObserver } from "./jobs/jobs-observer.js";
 import { MqttClients } from "./mqtt/mqtt-clients.js";
 import { ClusterChanges, drawOperations } from "./operations/cluster-changes.js";
 import { whyOperationsUnfinished } from "./operations/unfinished-operations.js";
@@ -77,6 +79,7 @@ export class ClusterSimulation {
   readonly compaction: CompactionClients | undefined;
   readonly amqp: AmqpClients | undefined;
   readonly mqtt: MqttClients | undefined;
+  readonly jobs: JobsClients | undefined;
   readonly tally = emptyTally();
   readonly #faults: FaultInjector;
   readonly #changes: ClusterChanges | undefined;
@@ -98,6 +101,7 @@ export class ClusterSimulation {
     const queueObserver = plan.queues && new QueueObserver({ world, plan, names, recorder, onViolation });
     const transactionObserver = plan.transactions && new TransactionObserver({ world, plan: plan.transactions, names, recorder, onViolation });
     const compactionObserver = plan.compaction && new CompactionObserver(world, plan, names);
+    const jobsObserver = plan.jobs && new JobsObserver({ world, plan, names, onViolation });
     this.observer = new ClusterObserver({
       world,
       names,
@@ -107,6 +111,7 @@ export class ClusterSimulation {
       queues: queueObserver,
       transactions: transactionObserver,
       compaction: compactionObserver,
+      jobs: jobsObserver,
     });
     this.brokers = this.#createBrokers();
     const brokers = this.addresses;
@@ -125,6 +130,7 @@ export class ClusterSimulation {
       new CompactionClients({ world, network, plan: plan.compaction, brokers, connect, observer: compactionObserver, isReady });
     this.amqp = plan.amqp && new AmqpClients({ world, network, plan: plan.amqp, brokers: this.brokers, isReady });
     this.mqtt = plan.mqtt && new MqttClients({ world, network, plan: plan.mqtt, brokers: this.brokers, onViolation });
+    this.jobs = plan.jobs && jobsObserver && new JobsClients({ world, network, plan: plan.jobs, brokers, connect, observer: jobsObserver });
     const others = [...(this.queues?.senders ?? []), ...(this.transactions?.others ?? []), ...(this.compaction?.writers ?? [])];
     this.clients = [...createWorkload({ world, network, plan, brokers, recorder }), ...others, ...this.#finishers];
     this.#faults = new FaultInjector(this);
@@ -152,6 +158,7 @@ export class ClusterSimulation {
     this.compaction?.observer.addTo(tally);
     this.amqp?.addTo(tally);
     Object.assign(tally.mqtt, this.mqtt?.ledger.figures);
+    Object.assign(tally.jobs, this.observer.options.jobs?.figures);
     return { hash: world.trace.hash, tally, violation, lines: world.trace.lines() };
   }
 
@@ -161,14 +168,21 @@ export class ClusterSimulation {
 
   /** The clients that go on after the faults, until they have processed all records. */
   get #finishers(): SimClient[] {
-    const others = [this.queues?.finishers, this.transactions?.finishers, this.compaction?.finishers, this.amqp?.clients, this.mqtt?.clients];
+    const others = [
+      this.queues?.finishers,
+      this.transactions?.finishers,
+      this.compaction?.finishers,
+      this.amqp?.clients,
+      this.mqtt?.clients,
+      this.jobs?.clients,
+    ];
     return [...this.groups.clients, ...others.flatMap((clients) => clients ?? [])];
   }
 
   async #run(): Promise<void> {
     for (const broker of this.brokers) broker.start();
     for (const client of [this.operator.client, ...this.clients]) client.start();
-    if (!(await this.#until(() => this.operator.isReady && (this.amqp ?? this.mqtt)?.isReady !== false)))
+    if (!(await this.#until(() => this.operator.isReady && (this.amqp ?? this.mqtt ?? this.jobs)?.isReady !== false)))
       throw this.#timeout("the cluster starts and the topics are created");
     this.#faults.start();
     this.#changes?.client.start();
@@ -198,6 +212,7 @@ export class ClusterSimulation {
     this.compaction?.faultsEnded();
     this.amqp?.faultsEnded();
     this.mqtt?.faultsEnded();
+    this.jobs?.faultsEnded();
     for (const client of clients) client.end();
     const isAnswered = await this.#until(() => clients.every(({ isDone }) => isDone));
     if (mustServe && !isAnswered && !mayHaveHalted(this.#managers())) throw this.#timeout("every request is answered or refused");
@@ -206,7 +221,7 @@ export class ClusterSimulation {
     if (this.transactions !== undefined) await this.#settleTransactions(this.transactions, mustServe);
     if (this.compaction !== undefined) await this.#settleCompaction(this.compaction, mustServe);
     if (this.amqp !== undefined) await this.#settleAmqp(this.amqp, mustServe);
-    if (this.mqtt !== undefined) await this.#settleMqtt(this.mqtt, mustServe);
+    await this.#reachGoals(mustServe);
     for (const client of [...clients, ...this.#finishers]) client.crash();
     finalReads.start();
     const isRead = await this.#until(() => finalReads.isDone, mustServe || this.transactions === undefined ? SETTLE_MS : SETTLE_MS / 8);
@@ -217,7 +232,7 @@ export class ClusterSimulation {
     }
     if (!isRead) throw this.#timeout("every partition has a leader and can be read");
     // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in it.
-    if ((this.queues ?? this.transactions ?? this.compaction ?? this.amqp ?? this.mqtt) === undefined)
+    if ((this.queues ?? this.transactions ?? this.compaction ?? this.amqp ?? this.mqtt ?? this.jobs) === undefined)
       await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
     while (!(await this.#compareReplicas()));
   }
@@ -293,8 +308,8 @@ export class ClusterSimulation {
     throw findUnfinished(amqp.history) ?? this.#timeout(`AMQP clients leave nothing behind (${left.join("; ")})`);
   }
 
-  async #settleMqtt(mqtt: MqttClients, mustServe: boolean): Promise<void> {
-    for (const [claim, obstacles] of mqtt.goals()) {
+  async #reachGoals(mustServe: boolean): Promise<void> {
+    for (const [claim, obstacles] of (this.mqtt ?? this.jobs)?.goals() ?? []) {
       if (await this.#until(() => obstacles().length === 0, mustServe ? SETTLE_MS : SETTLE_MS / 8)) continue;
       if (!mustServe || mayHaveHalted(this.#managers())) return;
       throw this.#timeout(`${claim} (${obstacles().join("; ")})`);
@@ -380,14 +395,3 @@ export class ClusterSimulation {
     );
   }
 }
-
-const unexpectedError = (thrown: unknown): Violation => {
-  const error = thrown instanceof Error ? thrown : new Error(String(thrown));
-  return new Violation({
-    invariant: "no unexpected error occurs",
-    subject: error.name,
-    expected: "success or a QuireError",
-    actual: error.message,
-    evidence: (error.stack ?? "").split("\n").slice(1, 12),
-  });
-};

@@ -6,6 +6,7 @@ import type { AmqpPlan } from "./amqp/amqp-plan.js";
 import type { CompactionPlan } from "./compaction/compaction-plan.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive, isDestructive } from "./fault-kinds.js";
 import { drawGroups, type GroupPlan } from "./group-plan.js";
+import type { JobsPlan } from "./jobs/jobs-plan.js";
 import type { MqttPlan } from "./mqtt/mqtt-plan.js";
 import type { QueuesPlan } from "./queues/queue-plan.js";
 import type { TransactionsPlan } from "./transactions/transaction-plan.js";
@@ -88,6 +89,8 @@ export interface Plan {
   readonly amqp?: AmqpPlan;
   /** Set only in a run with `PlanOptions.mqtt`. */
   readonly mqtt?: MqttPlan;
+  /** Set only in a run with `PlanOptions.jobs`. */
+  readonly jobs?: JobsPlan;
   /** The mean time between two faults of each kind. Kinds without a time do not happen. */
   readonly faultSeconds: FaultSeconds;
   /**
@@ -125,6 +128,8 @@ export interface PlanOptions {
   readonly amqp?: boolean | undefined;
   /** Whether the clients speak MQTT. */
   readonly mqtt?: boolean | undefined;
+  /** Whether the clients use flows, results, job ids and limits for tenants. */
+  readonly jobs?: boolean | undefined;
 }
 
 /** Draws what happens in a run: the size of the cluster, its topics, clients and faults. */

@@ -39,5 +39,9 @@ function digestOf(state: QueueState | undefined): number {
     [...leases.values()].map(({ id, worker, leaseMs, jobs }) => [id, worker, leaseMs, jobs]),
     [...dead.holding],
   ]);
-  return crc32(JSON.stringify([groups, [...state.occurrences], state.pieces, state.marks.offsets.size, state.jobIds.size]), crc32(state.encode()));
+  const flows = [...(state.flows?.jobs.values() ?? [])].map(({ offset, dueMs, unmet, fatal, bytes, ends, childEnds }) => [
+    [offset, dueMs, unmet, fatal, bytes, state.flows?.blocked.has(offset)],
+    [...ends.map(({ end }) => end), ...childEnds].map((end) => end && [end.state, end.version, end.result, end.error]),
+  ]);
+  return crc32(JSON.stringify([groups, flows, [...state.occurrences], state.pieces, state.marks.offsets.size, state.jobIds.size]), crc32(state.encode()));
 }

@@ -1,0 +1,42 @@
+import { type Mutant, mutantsOf } from "./mutant.js";
+
+const mutant = mutantsOf("jobs");
+
+const STATE = "broker/queues/state/queue-state.js";
+const FLOW_STATE = "broker/queues/flows/flow-state.js";
+const FLOW_JOB = "broker/queues/flows/flow-job.js";
+const IDS = "broker/queues/ids/batch-ids.js";
+const LENDER = "broker/queues/tenants/tenant-lender.js";
+
+/** One mistake for each promise that `npm run sim -- --jobs` checks. */
+export const jobsMutants: readonly Mutant[] = [
+  mutant("the children of an aborted flow stay", [
+    STATE,
+    "omit(from, to) {",
+    "omit(from, to) { if (to === from + 1 && this.flows?.jobs.get(from)?.unmet === 0) return;",
+  ]),
+  mutant("a parent does not wait for its last child", [FLOW_JOB, "this.unmet = link.children.length;", "this.unmet = Math.min(2, link.children.length);"]),
+  mutant("a parent that is done waits again", [
+    STATE,
+    "this.flows?.stepped(step, result);",
+    'this.flows?.stepped(step, result); if (step.ending === "done") for (const at of step.offsets) if (this.flows?.jobs.get(at)?.childEnds.length) group.reopen(at, at + 1);',
+  ]),
+  mutant("a parent gets the result of an attempt that was refused", [FLOW_STATE, "accepted.get(offset) !== 1", "false"]),
+  mutant("a wait gets the result of an attempt that was refused", ["broker/queues/results/note-results.js", "if (isAccepted)", "if (true)"]),
+  mutant("a running job does not hold its unique id", [IDS, "!this.#succeededIn(id).has(offset)", "false"]),
+  mutant("a job holds its unique id until all groups have finished it", [IDS, "!group.isUnfinished(offset) ||", ""]),
+  mutant("an aborted send cancels the last debounced job", [
+    STATE,
+    "const effects = this.idEffects.take(ranges);",
+    "const effects = this.idEffects.take(ranges); isCommitted ||= effects.length > 0;",
+  ]),
+  mutant("the running jobs of a tenant do not count", [LENDER, "this.#concurrency - running", "this.#concurrency"]),
+  mutant("the starts of a tenant are not charged", [LENDER, "this.#rates.charge(tenant, next());", "next();"]),
+  mutant("a schedule overlaps after a change of leader", [
+    "broker/queues/leader/schedule-runner.js",
+    "return state.isAwaited(offset) &&",
+    "return offset >= (this.since ??= replica.highWatermark) && state.isAwaited(offset) &&",
+  ]),
+  mutant("the parent of a failed child waits for ever", ["broker/queues/flows/flow-runner.js", "job.fatal === 0", "true"]),
+  mutant("a snapshot lacks the flows", [FLOW_STATE, "writeFlowJob(writer, job);", "if (job.ends.length === 0) writeFlowJob(writer, job);"]),
+];
