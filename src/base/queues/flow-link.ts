@@ -29,6 +29,8 @@ export const flowLimits = {
   /** The jobs of one flow, which are numbered from 0. */
   jobs: 50_000,
   children: 10_000,
+  /** A shared commit with this many jobs takes no further flow. If its own jobs filled a partition, it could never succeed. */
+  jobsPerCommit: 10_000,
   /** The levels of a flow that the client sends, and that `GetFlow` follows. */
   depth: 1_000,
   /** Maximum of `flowLinkBytes`. The link shares a message with a record of 1 MiB. */
@@ -37,7 +39,7 @@ export const flowLimits = {
   admittedBytes: 48 * MIB,
   /** The results of accepted flows may fill a partition up to here. */
   keptBytes: 128 * MIB,
-  /** A job that nobody needs is kept for at least this time. A backup reads the progress of all groups and flows within it. */
+  /** A job that nobody needs is kept for at least this time, unless `keptBytes` is near. A backup reads the progress of all groups and flows within it. */
   keptMsMin: 10_000,
 } as const;
 

@@ -34,6 +34,8 @@ interface Waiting {
   /** The monotonic time before which no attempt begins. Infinity during the lookup of a topic. */
   resumeMs: number;
   lastError: QuireError | undefined;
+  /** Names the last attempt if a taken job id has aborted it. Its requests are repeated without new ones, whose ids could abort them again and again. */
+  cohort: symbol | undefined;
 }
 
 /** The number of concurrent attempts, for suspect requests and for the others each. Requests that wait meanwhile share the next attempt. */
@@ -75,7 +77,7 @@ export class Committer {
   add(request: CommitRequest): void {
     if (this.#isStopped) return request.done(closedError());
     this.#unsettled += 1;
-    this.#waiting.push({ request, failures: 0, isSuspect: false, resumeMs: 0, lastError: undefined });
+    this.#waiting.push({ request, failures: 0, isSuspect: false, resumeMs: 0, lastError: undefined, cohort: undefined });
     this.#schedule();
   }
 
@@ -124,7 +126,7 @@ export class Committer {
     let lacksLeader = false;
     const mayBegin = this.#running[kind] < ATTEMPTS_MAX;
     for (const waiting of this.#waiting.splice(0)) {
-      const hasRoom = mayBegin && bytes < ATTEMPT_BYTES && taken.length < ATTEMPT_REQUESTS;
+      const hasRoom = mayBegin && bytes < ATTEMPT_BYTES && taken.length < ATTEMPT_REQUESTS && (taken[0] ?? waiting).cohort === waiting.cohort;
       const isDue = hasRoom && waiting.isSuspect === (kind === "suspect") && waiting.resumeMs <= nowMs && isFirstOfSource(waiting.request, sources);
       const state = this.#reasonToEnd(waiting, nowMs) ?? (isDue ? this.#place(waiting, placer) : "later");
       lacksLeader ||= state === "leaderless";
@@ -193,7 +195,8 @@ export class Committer {
     this.#running[kind] -= 1;
     const durationMs = clock.monotonicMs() - beginMs;
     this.#timeout.ended(durationMs);
-    const again = taken.filter((waiting) => this.#meet(waiting, fateOf(waiting.request)));
+    const attempt = Symbol();
+    const again = taken.filter((waiting) => this.#meet(waiting, fateOf(waiting.request), attempt));
     if (again.some(({ lastError }) => isCausedByQuota(lastError))) this.#timeout.throttled(durationMs);
     else if (durationMs >= timeoutMs && again.some(({ lastError }) => lastError?.status !== "RESOURCE_EXHAUSTED"))
       this.#timeout.unanswered({ timeoutMs, bytes });
@@ -202,7 +205,7 @@ export class Committer {
   }
 
   /** Returns whether the request needs another attempt. */
-  #meet(waiting: Waiting, fate: Fate): boolean {
+  #meet(waiting: Waiting, fate: Fate, attempt: symbol): boolean {
     const { options, ports } = this.#parts;
     switch (fate.kind) {
       case "committed":
@@ -211,8 +214,9 @@ export class Committer {
         return false;
       case "again":
         options.logger.debug({ error: fate.error, failures: waiting.failures }, "an attempt to commit a transaction was aborted; trying again");
+        waiting.cohort = fate.error.reason === "JOB_ALREADY_EXISTS" ? attempt : undefined;
         // Each such attempt ends another request, so a pause would gain nothing.
-        if (fate.error.reason === "JOB_ALREADY_EXISTS") return true;
+        if (waiting.cohort !== undefined) return true;
         waiting.failures += 1;
         waiting.lastError = fate.error;
         waiting.isSuspect = fate.isSuspect;

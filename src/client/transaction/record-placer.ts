@@ -3,6 +3,7 @@ import { QuireError } from "../../base/errors.js";
 import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
 import { transactionLimits } from "../../base/limits.js";
 import type { Random } from "../../base/ports.js";
+import { flowLimits } from "../../base/queues/flow-link.js";
 import { hasJobFeatures, type JobOptions } from "../../base/queues/job-options.js";
 import { jobFeaturesNotEnabled, partitionNotFound } from "../../base/refusals.js";
 import type { Metadata } from "../connection/metadata.js";
@@ -19,6 +20,7 @@ export class RecordPlacer {
   /** The routes of the partitions of all ready requests. */
   readonly #participants = new Set<unknown>();
   readonly #jobIds = new Set<string>();
+  #flowJobs = 0;
 
   constructor(metadata: Metadata, random: Random) {
     this.#metadata = metadata;
@@ -28,12 +30,13 @@ export class RecordPlacer {
   /**
    * Sets the partition of each record. Returns `ready` if all partitions of the request have leaders. A request that began without them would hold up the
    * readers of its other partitions. Returns a record whose topic or partition must be looked up first, and `later` if the attempt has no room for the
-   * partitions of the request.
+   * partitions or flows of the request.
    *
    * @throws QuireError RECORD_TOO_LARGE, PARTITION_NOT_FOUND, INVALID_TRANSACTION, TRANSACTION_TOO_LARGE
    */
   place({ records, offset, job }: CommitRequest): "ready" | "leaderless" | "later" | StagedRecord {
     const { cache } = this.#metadata;
+    if (this.#flowJobs >= flowLimits.jobsPerCommit && records.some(({ flow }) => flow !== undefined)) return "later";
     const source = offset ?? job;
     // A deleted source gets no leader again. The attempt begins, and its refusal ends the request.
     const sourceRoute = source && cache.topic(source.topic)?.partitions[source.partition];
@@ -66,8 +69,10 @@ export class RecordPlacer {
       if (flow !== undefined && cache.featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(cache.featureLevel, "flows");
       flow?.link(this.#random.uuid());
     }
-    if (isReady && !this.#claimIds(records)) return "later";
-    return isReady ? this.#admit(participants) : "leaderless";
+    if (!isReady) return "leaderless";
+    if (!this.#claimIds(records)) return "later";
+    for (const record of records) if (record.job?.flow != null) this.#flowJobs += 1;
+    return this.#admit(participants);
   }
 
   /** Returns false if a flow has an id of another request. That request may still fail, so it must not make the flow fail. */
