@@ -16,6 +16,8 @@ const JOBS_PER_SLICE = 2_000;
 /** Beyond `flowLimits.keptMsMin`, the jobs that nobody needs are kept for operators. */
 const KEPT_MS_MAX = 86_400_000;
 const KEPT_BYTES = 2 * MIB;
+/** Above this part of `flowLimits.keptBytes`, they are forgotten at once, because they would cost running flows their results. */
+const CROWDED_PART = 0.75;
 
 /** Runs the flows of one partition that this broker leads: reports children, ends the parents of failed ones, and forgets old jobs. */
 export class FlowRunner implements FlowObserver {
@@ -58,7 +60,8 @@ export class FlowRunner implements FlowObserver {
     this.#next = (offsets[JOBS_PER_SLICE - 1] ?? -1) + 1;
     for (const offset of offsets) {
       const job = this.#flows.jobs.get(offset) as FlowJob;
-      if (!this.#unneeded.has(job)) this.changed(job);
+      // A cancelled parent still receives results.
+      if (this.#unneeded.get(job)?.bytes !== job.bytes) this.changed(job);
     }
     if (this.#isActive) this.#audit.tick();
     this.#forget();
@@ -77,6 +80,10 @@ export class FlowRunner implements FlowObserver {
     );
   }
 
+  get #isCrowded(): boolean {
+    return this.#flows.bytes > CROWDED_PART * flowLimits.keptBytes;
+  }
+
   #examineSome(): void {
     if (!this.#partition.isLed) return;
     const isActive = this.#isActive;
@@ -87,10 +94,12 @@ export class FlowRunner implements FlowObserver {
       this.#changed.delete(job);
       if (this.#flows.jobs.get(job.offset) !== job || !isCommitted(this.#partition, job)) continue;
       if (isActive) this.#endParent(job, false);
-      if (this.#report(job, isActive) === "needed" || this.#unneeded.has(job)) continue;
-      this.#unneeded.set(job, { sinceMs, bytes: job.bytes });
-      this.#unneededBytes += job.bytes;
+      if (this.#report(job, isActive) === "needed") continue;
+      const known = this.#unneeded.get(job);
+      this.#unneeded.set(job, { sinceMs: known?.sinceMs ?? sinceMs, bytes: job.bytes });
+      this.#unneededBytes += job.bytes - (known?.bytes ?? 0);
     }
+    if (this.#isCrowded) this.#forget();
   }
 
   #report(job: FlowJob, isActive: boolean): "needed" | "unneeded" {
@@ -121,7 +130,7 @@ export class FlowRunner implements FlowObserver {
     const isActive = this.#isActive;
     const offsets: number[] = [];
     for (const [job, { sinceMs, bytes }] of this.#unneeded) {
-      if (nowMs - sinceMs < (this.#unneededBytes > KEPT_BYTES ? flowLimits.keptMsMin : KEPT_MS_MAX)) break;
+      if (!this.#isCrowded && nowMs - sinceMs < (this.#unneededBytes > KEPT_BYTES ? flowLimits.keptMsMin : KEPT_MS_MAX)) break;
       this.#unneeded.delete(job);
       this.#unneededBytes -= bytes;
       // A group may have begun meanwhile.

@@ -117,9 +117,15 @@ export class FlowState implements ModuleState {
     });
   }
 
-  applyStep(step: FlowStep, marks: Marks): void {
-    if (step.kind === "flow-forget") for (const offset of step.offsets) this.remove(offset, offset + 1);
-    else this.receive(step.ends, step.nowMs, marks);
+  applyStep(step: FlowStep, marks: Marks, timeMs: number): void {
+    if (step.kind === "flow-ends") return this.receive(step.ends, step.nowMs, marks);
+    // The mark of a failed parent may outlast it, and would block a later group for ever.
+    const dueMs = new Map<number, number>();
+    for (const offset of step.offsets) {
+      if (this.blocked.has(offset)) dueMs.set(offset, Math.max(this.jobs.get(offset)?.dueMs ?? 0, timeMs));
+      this.remove(offset, offset + 1);
+    }
+    this.#unblock(dueMs, marks);
   }
 
   /** The effect of a `flow-ends` step. */
@@ -135,6 +141,10 @@ export class FlowState implements ModuleState {
       if (job.fatal > 0) this.observer?.changed(job);
       if (job.unmet === 0) dueMs.set(offset, Math.max(job.dueMs, nowMs));
     }
+    this.#unblock(dueMs, marks);
+  }
+
+  #unblock(dueMs: ReadonlyMap<number, number>, marks: Marks): void {
     const changed = marks.retime(dueMs);
     for (const offset of [...dueMs.keys()].sort((a, b) => a - b)) {
       this.blocked.delete(offset);

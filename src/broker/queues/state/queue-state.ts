@@ -321,7 +321,7 @@ export class QueueState implements ModuleState {
         return this.#applyAmqp(step);
       case "flow-ends":
       case "flow-forget":
-        this.flows?.applyStep(step, this.marks);
+        this.flows?.applyStep(step, this.marks, timeMs);
         return undefined;
       case "import-flows":
         return void (this.#states && importFlowJobs(this.#states.stateOf(FlowState), step, this.marks));

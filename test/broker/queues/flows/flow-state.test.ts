@@ -83,3 +83,9 @@ test("a parent knows a child only in the topic and partition that it names, and 
   assert.throws(() => checkFlowLink({ ...CHILD, children: [relative(0)] }), /flow.children.node is 0/);
   assert.throws(() => checkFlowLink({ ...CHILD, parent: relative(1) }), /flow.parent.node is 1/);
 });
+
+test("a parent that is forgotten while it is blocked does not stay blocked for a later group", () => {
+  const { partition, report } = withFlow();
+  partition.step({ kind: "flow-forget", offsets: [0] });
+  assert.ok(report(0, {}) < BLOCKED_MS);
+});
