@@ -157,6 +157,7 @@ export class PartitionObserver {
     // No simulated group has `abandonAfterMs`.
     if (step.kind === "unused" || step.kind === "abandon") return;
     if (step.kind === "pause-tenants" || step.kind === "sweep-tenants") return;
+    if (step.kind === "flow-ends" || step.kind === "flow-forget" || step.kind === "import-flows") return;
     // The steps about AMQP consumers change no job.
     if (step.kind === "serve-amqp" || step.kind === "join" || step.kind === "leave" || step.kind === "horizon") return;
     for (const group of this.#liveGroups()) {
