@@ -1,7 +1,7 @@
 // `npm run test:peers`: installs the packed package beside the oldest version that each peer range accepts, and runs test/peers there.
 // It then runs test/outbox/libraries beside the database libraries whose transactions the outbox accepts.
 import { spawnSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { readCommandLine } from "./lib/command-line.mjs";
@@ -30,15 +30,19 @@ const oldest = Object.entries(ranges).map(([name, range]) => {
   return `${name}@${version}`;
 });
 console.log(oldest.join(" "));
-runIn(packedProject(join(root, "test", "peers"), oldest), ["--test-reporter=spec", "oldest-peers.mjs"]);
+const peers = packedProject(join(root, "test", "peers"), oldest);
+runIn(peers, ["--test-reporter=spec", "oldest-peers.mjs"]);
 
 testLibraries([]);
 if (process.env.QUIRE_THOROUGH === "1") for (const versions of OTHER_LIBRARIES) testLibraries(versions.split(" "));
 
 /** @param {readonly string[]} versions */
 function testLibraries(versions) {
+  // A project inside the first one finds the packed package there, which saves packing and installing it again.
+  const project = mkdtempSync(join(peers, "libraries-"));
+  cpSync(join(root, "test", "outbox", "libraries"), project, { recursive: true });
   // The peers of these libraries are large tools that the tests do not use.
-  const project = packedProject(join(root, "test", "outbox", "libraries"), ["--legacy-peer-deps", ...versions]);
+  run("npm", ["install", "--prefix", project, "--legacy-peer-deps", "--ignore-scripts", "--prefer-offline", "--no-audit", ...versions], { quiet: true });
   const schema = join(project, "schema.prisma");
   // Prisma 6 requires a URL that it does not use, and Prisma 7 refuses one.
   if (versions.some((version) => version.startsWith("prisma@6.")))
