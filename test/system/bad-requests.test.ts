@@ -81,7 +81,7 @@ const requests: Readonly<Record<string, object>> = {
   "QueueService.DescribeQueue": queue,
   "QueueService.ListQueues": { ...queue, page_size: 10, page_token: "" },
   "QueueService.GetJob": { ...queue, job: { job_id: "j", place: { partition: 0, offset: 0 } } },
-  "QueueService.AwaitJobs": { ...queue, jobs: [{ job_id: "j", place: { partition: 0, offset: 0 } }], max_wait_ms: 0 },
+  "QueueService.AwaitJobs": { ...queue, group: "keeping", jobs: [{ job_id: "j", place: { partition: 0, offset: 0 } }], max_wait_ms: 0 },
   "QueueService.ListJobs": { ...queue, state: 1, page_size: 10, page_token: "" },
   "QueueService.CancelJob": { ...queue, place: { partition: 0, offset: 0 } },
   "QueueService.RescheduleJob": { ...queue, place: { partition: 0, offset: 0 } },
@@ -133,6 +133,8 @@ const UNCHECKED = [
   /^(job_id|description)$/,
   // Keys are any bytes, and so are their patterns. Any character can separate their levels.
   /(^|\.)filter\.(key|separator)$/,
+  // Any text.
+  /^search$/,
   // Filters are nearly any text, and a request that changes nothing may have any version.
   /^(mappings\[0\]\.filter|filter|expected_version)$/,
   // Ignored outside of `Records`; a set of bits that later clients may extend; any text.
@@ -199,6 +201,7 @@ before(async () => {
   clients = addresses.map((address) => new PlainClient(address));
   await clients[0]?.ask("quire.v1.AdminService.CreateTopic", { topic: { name: TOPIC, partitions: 3 } });
   await clients[0]?.ask("quire.v1.AdminService.CreateTopic", { topic: { name: queue.topic, partitions: 1 } });
+  await clients[0]?.ask("quire.v1.QueueService.ConfigureQueue", { ...queue, group: "keeping", settings: { keep_finished_ms: 60_000 } });
   // Creates generation 1, which the requests below use. Brokers wait for a generation that they do not know yet.
   const moved = await clients[0]?.ask("quire.v1.GroupService.ResetOffsets", { group: "moved", topics: [{ topic: TOPIC }], position: { offset: 0 } });
   assert.deepEqual(

@@ -30,6 +30,6 @@ const inWaits: readonly Mutant[] = [
 /** Mistakes in results and lookups of jobs. */
 export const resultMutants: readonly Mutant[] = [
   ...inState.map((each) => leftTo("test/broker/queues/results/finished-store.test.ts", each)),
-  ...inLookups.map((each) => leftTo("test/client/queue/job-lookup.test.ts", each)),
+  ...inLookups.map((each) => leftTo("test/client/queue/job-lookup.slow.test.ts", each)),
   ...inWaits.map((each) => leftTo("test/simulation/scenarios/job-results.slow.test.ts", each)),
 ];
