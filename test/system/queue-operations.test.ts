@@ -188,8 +188,8 @@ test("the console lists and changes groups, jobs and schedules", async (context)
   await until("they are a problem", async () =>
     (await client.statistics().cluster()).problems.some(({ kind, group }) => kind === "QUEUE_DEAD_LETTERS" && group === "courier"),
   );
-  const { jobs } = (await api.get("/queues/parcels/courier/jobs?state=dead&limit=1")).json as JobsAnswer;
-  assert.deepEqual(jobs[0]?.value, { kind: "text", preview: "€".repeat(85), bytes: 300 });
+  const { jobs } = (await api.get("/queues/parcels/courier/jobs?state=dead")).json as JobsAnswer;
+  assert.deepEqual(jobs.find(({ offset }) => offset === 0)?.value, { kind: "text", preview: "€".repeat(85), bytes: 300 });
 
   for (const body of [{}, { job: "some" }, { job: { partition: 0 } }, { jobs: "all" }]) {
     assert.equal((await api.post("/queues/parcels/courier/discard-dead", body)).status, 400);
