@@ -165,30 +165,7 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     EndTransactions: calls.bidi((stream) => new EndStream(edgeOf(stream, edge, parts), stream, { isTunnelled: parts.tunnelEdge !== undefined })),
     ListTransactions: reads(LOOKUP_MS, transactions.listTransactions),
   });
-  add(queueService, {
-    Take: writes(TAKE_DEADLINE_MS, take),
-    Settle: writes(APPEND_MS, settle),
-    StreamJobs: calls.bidi((stream) => new JobStream(edge, stream)),
-    Work: calls.bidi((stream) => new WorkStream(edgeOf(stream, edge, parts), stream)),
-    RenewLeases: reads(LOOKUP_MS, queues.renewLeases),
-    WatchJobs: calls.serverStream((stream, request) => watchJobs(edge, request, stream)),
-    ConfigureQueue: writes(ADMIN_MS, queues.configureQueue),
-    DescribeQueue: reads(LOOKUP_MS, queues.describeQueue),
-    ListQueues: reads(LOOKUP_MS, queues.listQueues),
-    DeleteQueue: writes(ADMIN_MS, queues.deleteQueue),
-    DrainQueue: writes(ADMIN_MS, queues.drainQueue),
-    GetJob: reads(ADMIN_MS, getJob),
-    AwaitJobs: reads(TAKE_DEADLINE_MS, awaitJobs),
-    ListJobs: reads(ADMIN_MS, listJobs),
-    CancelJob: writes(APPEND_MS, cancelJob),
-    RescheduleJob: writes(APPEND_MS, rescheduleJob),
-    ResolveDeadLetters: writes(ADMIN_MS, resolveDeadLetters),
-    GetChildren: reads(ADMIN_MS, getChildren),
-    GetFlow: reads(ADMIN_MS, getFlow),
-    SetSchedule: writes(ADMIN_MS, setSchedule),
-    ListSchedules: reads(LOOKUP_MS, listSchedules),
-    DeleteSchedule: writes(ADMIN_MS, deleteSchedule),
-  });
+  addQueueService(server, edge, calls, parts);
   add(clusterService, {
     GetMetadata: reads(LOOKUP_MS, getMetadata),
     WatchMetadata: calls.serverStream((stream, request) => watchMetadata(edge, feed, request, stream)),
@@ -212,6 +189,34 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     ListGroupStatistics: reads(LOOKUP_MS, listGroupStatistics),
     ListQueueStatistics: reads(LOOKUP_MS, listQueueStatistics),
     GetHistory: reads(LOOKUP_MS, getHistory),
+  });
+}
+
+function addQueueService(server: Pick<RpcServer, "addService">, edge: Edge, calls: CallPipeline, parts: StreamParts): void {
+  const { reads, writes, add } = registry(server, edge, calls);
+  add(queueService, {
+    Take: writes(TAKE_DEADLINE_MS, take),
+    Settle: writes(APPEND_MS, settle),
+    StreamJobs: calls.bidi((stream) => new JobStream(edge, stream)),
+    Work: calls.bidi((stream) => new WorkStream(edgeOf(stream, edge, parts), stream)),
+    RenewLeases: reads(LOOKUP_MS, queues.renewLeases),
+    WatchJobs: calls.serverStream((stream, request) => watchJobs(edge, request, stream)),
+    ConfigureQueue: writes(ADMIN_MS, queues.configureQueue),
+    DescribeQueue: reads(LOOKUP_MS, queues.describeQueue),
+    ListQueues: reads(LOOKUP_MS, queues.listQueues),
+    DeleteQueue: writes(ADMIN_MS, queues.deleteQueue),
+    DrainQueue: writes(ADMIN_MS, queues.drainQueue),
+    GetJob: reads(ADMIN_MS, getJob),
+    AwaitJobs: reads(TAKE_DEADLINE_MS, awaitJobs),
+    ListJobs: reads(ADMIN_MS, listJobs),
+    CancelJob: writes(APPEND_MS, cancelJob),
+    RescheduleJob: writes(APPEND_MS, rescheduleJob),
+    ResolveDeadLetters: writes(ADMIN_MS, resolveDeadLetters),
+    GetChildren: reads(ADMIN_MS, getChildren),
+    GetFlow: reads(ADMIN_MS, getFlow),
+    SetSchedule: writes(ADMIN_MS, setSchedule),
+    ListSchedules: reads(LOOKUP_MS, listSchedules),
+    DeleteSchedule: writes(ADMIN_MS, deleteSchedule),
   });
 }
 

@@ -119,15 +119,13 @@ export const LIBRARIES: Record<string, (address: Address) => Promise<Library>> =
       // @ts-expect-error
       outside: db,
       transaction: (body) =>
-        db
-          .transaction()
-          .execute((tx) =>
-            body({
-              tx,
-              insert: (name) => tx.insertInto("orders").values({ name }).execute(),
-              savepoint: (inner) => savepointInSql(tx, inner, (text) => sql.raw(text).execute(tx)),
-            }),
-          ),
+        db.transaction().execute((tx) =>
+          body({
+            tx,
+            insert: (name) => tx.insertInto("orders").values({ name }).execute(),
+            savepoint: (inner) => savepointInSql(tx, inner, (text) => sql.raw(text).execute(tx)),
+          }),
+        ),
       close: () => db.destroy(),
     };
   },

@@ -21,7 +21,7 @@ export interface FlowObserver {
 export type FlowKey = Pick<FlowLink, "flowId" | "node">;
 
 const keyOf = ({ flowId, node }: FlowKey): string => `${flowId}/${node}`;
-const NO_ROOM = `its result was dropped, because the flows of one partition have reached their limit of ${flowLimits.keptBytes} bytes; return smaller results, or add partitions`;
+const NO_ROOM = `its result was dropped, because the flows of one partition have reached their limit of ${flowLimits.keptBytes} bytes; store large results elsewhere, and return their addresses`;
 
 /** The jobs of flows in one partition. `QueueState` applies the entries to it. */
 export class FlowState implements ModuleState {
