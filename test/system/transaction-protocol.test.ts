@@ -249,3 +249,29 @@ test("Transact names the record or the partition that is too large, and writes n
   });
   assert.deepEqual(await read("small", { isolation: "uncommitted" }), []);
 });
+
+test("Transact writes a flow only if its jobs name each other", async () => {
+  const topic = "linked";
+  await quire.topic(topic).create({ partitions: 2 });
+  const send = (partition: number, ...links: object[]) => {
+    const records = links.map((link) => ({ value: Buffer.from("1"), job: { flow: { flowId: "f", group: "g", ...link } } }));
+    return ask("TransactionService.Transact", { topics: [{ topic, partition, records }] });
+  };
+  const parent = { node: 0, children: [{ topic, partition: 0, node: 1 }] };
+  const child = { node: 1, parent: { topic, partition: 0, node: 0 } };
+  await assert.rejects(send(1, parent, child), /children names node 1 in linked.0, but its record goes to linked.1/);
+  await assert.rejects(send(0, parent), /children names node 1, which is missing/);
+  await assert.rejects(send(0, child), /parent names node 0, which is missing/);
+  await assert.rejects(send(0, parent, { node: 1 }), /records.1..job.flow.parent is not node 0/);
+  await assert.rejects(send(0, { node: 0 }, child), /children lacks node 1/);
+  await assert.rejects(send(0, parent, child, child), /node is 1 in two records/);
+  const { records } = await send(0, child, parent);
+  assert.equal(records[0].offset, 0);
+});
+
+test("a flow in the shape of BullMQ, a list of flows and a child without a topic are refused with a remedy", async () => {
+  const root = { topic: quire.topic("t"), group: "g", value: 0 };
+  await assert.rejects(quire.sendFlow({ name: "a", queueName: "t" } as never), /write each job as/);
+  await assert.rejects(quire.sendFlow([root] as never), /one flow, not a list/);
+  await assert.rejects(quire.sendFlow({ ...root, children: [{ value: 1 }] } as never), /topic is undefined/);
+});

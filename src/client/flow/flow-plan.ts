@@ -69,6 +69,7 @@ export class FlowPlan {
   #add(flow: Flow, parent: Node | undefined, depth: number, stage: Stage): Node {
     checkNames("sendFlow", flow, NAMES);
     const { topic, group = parent?.record.topic === topic?.name ? parent?.group : undefined, value, children = [], onFailure = "fail", ...options } = flow;
+    if (typeof topic?.queue !== "function") refuse("topic", `topic is ${shown(topic)}; give each job of the flow the result of quire.topic(name)`);
     if (typeof group !== "string") refuse("group", `group is ${shown(group)}; name the queue group that runs this job of the flow`);
     if (!Array.isArray(children)) refuse("children", `children is ${shown(children)}; use a list of jobs`);
     if (!ON_FAILURE.includes(onFailure)) refuse("onFailure", `onFailure is ${shown(onFailure)}; use one of ${ON_FAILURE.join(", ")}`);

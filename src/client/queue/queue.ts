@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
+import { shown } from "../../base/shown.js";
 import { DELAY_MS_MAX } from "../../base/waiting.js";
 import { JOB_STATE_NAMES, type JobReferenceMessage, type QueueMessage } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
@@ -244,18 +245,22 @@ export class Queue {
 const WHOLE = { value: 0, min: 0, max: Number.MAX_SAFE_INTEGER };
 /** The protocol would cut a larger number to 32 bits, which names another partition. */
 const PARTITION = { ...WHOLE, max: 2 ** 31 - 1 };
-const placeOf = (job: JobPlace): JobPlace => ({
-  partition: checkNumber("partition", job?.partition, PARTITION),
-  offset: checkNumber("offset", job?.offset, WHOLE),
-});
+
+function placeOf(job: JobPlace): JobPlace {
+  if (job instanceof Promise) refuse("job", "the job is a promise; await it, and pass its result");
+  if (typeof job === "number") refuse("job", `the job is the number ${job}; pass the result of send, or of queue.job with the jobId as a string`);
+  if (typeof job === "string") refuse("job", `the job is the id ${shown(job)}; look it up with queue.job, and pass the result`);
+  return { partition: checkNumber("partition", job?.partition, PARTITION), offset: checkNumber("offset", job?.offset, WHOLE) };
+}
+
+/** The result of a duplicate `send` stands for the first job with its id. */
+const originalOf = (job: Exclude<JobReference, string>): JobPlace =>
+  placeOf(job?.duplicateOf == null ? job : { partition: job.partition, offset: job.duplicateOf });
 
 const whichJob = (job: JobReference) =>
-  typeof job === "string"
-    ? ({ job: "jobId", jobId: job } as const)
-    : ({ job: "place", place: placeOf({ partition: job?.partition, offset: job?.duplicateOf ?? job?.offset }) } as const);
+  typeof job === "string" ? ({ job: "jobId", jobId: job } as const) : ({ job: "place", place: originalOf(job) } as const);
 
-const referenceTo = (job: JobReference): JobReferenceMessage =>
-  typeof job === "string" ? referenceToId(job) : { jobId: "", place: placeOf({ partition: job?.partition, offset: job?.duplicateOf ?? job?.offset }) };
+const referenceTo = (job: JobReference): JobReferenceMessage => (typeof job === "string" ? referenceToId(job) : { jobId: "", place: originalOf(job) });
 
 /** Calls `remove`. If its first attempt may have succeeded, it is no error that the retry finds nothing. @internal */
 export async function deleteOnce(remove: (onOutcomeUnknown: () => void) => Promise<unknown>): Promise<void> {

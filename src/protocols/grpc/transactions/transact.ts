@@ -10,6 +10,7 @@ import type { TransactRequest, TransactResponse } from "../../../wire/messages/t
 import { answerByRecord } from "../append-answer.js";
 import type { Edge } from "../edge.js";
 import { count, partitionNumber, refuseField, topicName } from "../validate.js";
+import { checkWholeFlows } from "./check-whole-flows.js";
 import { parseProgress } from "./parse-progress.js";
 
 const TOPICS_MAX = 1_000;
@@ -30,6 +31,7 @@ export async function transact(edge: Edge, whole: WholeTransactions, request: Tr
   edge.transactions.checkEnabled();
   const parts = await partsOf(edge, request, context);
   count(parts, "the partitions of topics", 0, transactionLimits.participants - transactionLimits.progressPerRequest);
+  checkWholeFlows(parts, (position) => fieldOf(request, position));
   const appends = parts.map((part) => appendOf(edge, request, part, nowMs));
   const written = await whole.run(appends, progress, context);
   return answerByRecord(
