@@ -142,7 +142,7 @@ const UNCHECKED = [
   /^(name_prefix|contains|user|((topics\[0\]\.)?records\[0\]|schedule)\.headers\[0\]\.key|schedule\.(next_ms|problem))$/,
 ];
 
-const SET_BY_BROKER = /^topic\.(partition_states|amqp_queue)/;
+const SET_BY_BROKER = /^(topic\.(partition_states|amqp_queue)|schedule\.held_by)/;
 /** An update ignores fields that are not in its mask. */
 const isIgnored = (method: string, field: string): boolean => method.endsWith("UpdateTopic") && field === "topic.replicas";
 
