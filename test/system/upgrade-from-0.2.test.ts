@@ -70,6 +70,25 @@ async function checkState(quire: Quire): Promise<void> {
   assert.deepEqual(ran, ["new", "dead", "held"]);
 }
 
+async function checkJobFeaturesAreRefused(quire: Quire): Promise<void> {
+  const topic = quire.topic("jobs");
+  const queue = topic.queue("copier");
+  const calls = [
+    () => topic.send(-1, { jobId: "new", unique: true }),
+    () => topic.send(-1, { retries: { attempts: 1 } }),
+    () => quire.transaction((tx) => tx.send(topic, -1, { jobId: "new" })),
+    () => quire.sendFlow({ topic, group: "copier", value: -1, children: [{ topic, value: -1 }] }),
+    () => topic.schedule("new", -1, { everyMs: HOUR_MS, overlap: "skip" }),
+    () => queue.update({ keepFinished: { ms: HOUR_MS } }),
+    () => queue.update({ tenantLimits: { concurrency: 1 } }),
+    () => queue.job("new"),
+    () => queue.jobs("blocked"),
+    () => queue.promote("new"),
+    () => queue.flow({ partition: 0, offset: 0 }),
+  ];
+  for (const call of calls) await assert.rejects(call, { reason: "FEATURE_LEVEL_UNSUPPORTED" }, String(call));
+}
+
 test("a cluster of 0.2.0 keeps its jobs, schedules and groups through an upgrade, its client keeps working, and its backup is restored", { skip }, async () => {
   await using cluster = new MixedCluster(await freePorts(2 * NODE_IDS.length), released.program, { releaseHasHttp: true });
   await Promise.all(NODE_IDS.map((nodeId) => cluster.run(nodeId, "released")));
@@ -94,7 +113,11 @@ test("a cluster of 0.2.0 keeps its jobs, schedules and groups through an upgrade
   const round = async (): Promise<void> => {
     const values = numbers(JOBS_PER_ROUND, sent);
     sent += JOBS_PER_ROUND;
-    await Promise.all(values.map((value) => (value % 2 === 0 ? old : quire).topic("jobs").send(value, { key: `key-${value % 5}`, priority: value % 3 })));
+    await Promise.all(
+      values.map((value) =>
+        (value % 2 === 0 ? old : quire).topic("jobs").send(value, { key: `key-${value % 5}`, priority: value % 3, tenant: `tenant-${value % 4}` }),
+      ),
+    );
     await untilQueue(quire.topic("jobs").queue("copier"), ({ totals }) => totals.done === sent);
   };
   const restart = async (nodeId: number, version: "released" | "this"): Promise<void> => {
@@ -105,6 +128,7 @@ test("a cluster of 0.2.0 keeps its jobs, schedules and groups through an upgrade
   await restart(1, "this");
   await restart(2, "this");
   await restart(1, "released");
+  await checkJobFeaturesAreRefused(quire);
   await assert.rejects(quire.raiseFeatureLevel(), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
   await restart(1, "this");
   await restart(3, "this");

@@ -51,10 +51,13 @@ function rethrowPrintable(thrown: unknown): never {
   throw new QuireError(thrown.reason, printable(thrown.message.replace("(timeoutMs)", "(--wait)")), { details: thrown.details });
 }
 
-type ShownJob = JobDetails & { readonly resultBase64?: string };
+/** `resultText` has the digits that parsing would round. */
+type ShownJob = JobDetails & { readonly resultBase64?: string; readonly resultText?: string };
 
-const withoutBytes = (job: JobDetails): ShownJob =>
-  Buffer.isBuffer(job.result) ? { ...job, result: undefined, resultBase64: job.result.toString("base64") } : job;
+function withoutBytes({ rawResult, ...job }: JobDetails): ShownJob {
+  if (Buffer.isBuffer(job.result)) return { ...job, result: undefined, resultBase64: job.result.toString("base64") };
+  return rawResult === undefined ? job : { ...job, resultText: Buffer.from(rawResult).toString() };
+}
 
 function textOf(job: ShownJob): string {
   const { state, timeMs, progress, keyPreview, stack } = job;
@@ -71,7 +74,7 @@ function textOf(job: ShownJob): string {
     ["key", keyPreview && bytesCell(keyPreview, PREVIEW_WIDTH)],
     ["value", bytesCell(job.valuePreview, PREVIEW_WIDTH)],
     ["error", job.error],
-    ["result", JSON.stringify(job.result)],
+    ["result", job.resultText],
     ["result in base64", job.resultBase64],
   ];
   const list = properties(rows.flatMap(([name, value]) => (value === undefined ? [] : [[name, printable(value)] as const])));

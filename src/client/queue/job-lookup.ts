@@ -1,11 +1,11 @@
 /** Implements `Queue.job` and `Queue.result`. */
+
 import { QuireError } from "../../base/errors.js";
-import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
 import { queueLimits } from "../../base/limits.js";
-import { jobFeaturesNotEnabled } from "../../base/refusals.js";
 import { type AwaitedJobMessage, JOB_STATE_NAMES, type JobReferenceMessage } from "../../wire/messages/queue-messages.js";
-import { clusterService, queueService } from "../../wire/services.js";
+import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
+import { checkJobFeatures } from "../connection/check-level.js";
 import type { Metadata } from "../connection/metadata.js";
 import { refuse } from "../options/option-checks.js";
 import { decodeResult } from "./job-result.js";
@@ -17,13 +17,8 @@ interface NamedJob {
   readonly job: JobReferenceMessage;
 }
 
-/** A broker of an earlier release would ignore the new fields. @throws QuireError FEATURE_LEVEL_UNSUPPORTED @internal */
-export async function checkResultsLevel({ calls, cache }: Metadata, limits: CallLimits): Promise<void> {
-  if (cache.featureLevel >= JOB_FEATURES_LEVEL) return;
-  const { metadata } = await calls.call(clusterService.GetMetadata, { pageSize: 1 }, limits);
-  const featureLevel = Math.max(1, metadata?.featureLevel ?? 0);
-  if (featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(featureLevel, "results and lookups of jobs");
-}
+/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED @internal */
+export const checkResultsLevel = (metadata: Metadata, limits: CallLimits): Promise<void> => checkJobFeatures(metadata, "results and lookups of jobs", limits);
 
 /** Checks the id here, because a broker would refuse all waits that share its call. @throws QuireError INVALID_SETTING @internal */
 export function referenceToId(jobId: string): JobReferenceMessage {
@@ -38,7 +33,13 @@ export async function getJob(metadata: Metadata, request: NamedJob, limits: Call
   const { job, state, stack, result } = await metadata.calls.call(queueService.GetJob, request, limits);
   return job === null
     ? undefined
-    : { ...jobDescription(job), state: JOB_STATE_NAMES[state] ?? "waiting", stack: stack || undefined, result: decodeResult(result) };
+    : {
+        ...jobDescription(job),
+        state: JOB_STATE_NAMES[state] ?? "waiting",
+        stack: stack || undefined,
+        result: decodeResult(result),
+        ...(result.length > 0 && { rawResult: result }),
+      };
 }
 
 /** Returns the result of a job that has ended, or throws the reason why it has none. @internal */

@@ -128,6 +128,8 @@ export interface JobDetails<Result = unknown> extends JobDescription {
   readonly stack: string | undefined;
   /** What the handler has returned, after a round trip through JSON. A result in another format is a `Buffer`. */
   readonly result: Result | undefined;
+  /** The bytes of the result. Parsing rounds the 64-bit numbers of workers in other languages. */
+  readonly rawResult?: Uint8Array;
 }
 
 /**

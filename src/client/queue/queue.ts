@@ -5,6 +5,7 @@ import { DELAY_MS_MAX } from "../../base/waiting.js";
 import { JOB_STATE_NAMES, type JobReferenceMessage, type QueueMessage } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
+import { checkJobFeatures } from "../connection/check-level.js";
 import type { Metadata } from "../connection/metadata.js";
 import { type FlowDescription, flowDescription } from "../flow/flow-description.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
@@ -138,6 +139,7 @@ export class Queue {
       refuse("order", `order is ${JSON.stringify(order)} for ${state} jobs; the only order is "newest", for dead and finished ones`);
     if (!JOB_STATE_NAMES.includes(state)) refuse("state", `state is ${JSON.stringify(state)}; use one of ${JOB_STATE_NAMES.join(", ")}`);
     const limit = checkNumber("limit", options.limit ?? COUNT.value, COUNT);
+    if (state === "blocked") await checkJobFeatures(this.#parts.metadata, "flows", options);
     if (state === "finished" || newestFirst || search !== "") await checkResultsLevel(this.#parts.metadata, options);
     const jobs: JobDescription[] = [];
     let pagesLeft = search === "" ? Number.POSITIVE_INFINITY : SEARCH_PAGES;

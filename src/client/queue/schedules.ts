@@ -1,4 +1,3 @@
-import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
 import { queueLimits } from "../../base/limits.js";
 import { checkScheduleName } from "../../base/names.js";
 import {
@@ -9,11 +8,11 @@ import {
   type ScheduleHolder,
   type ScheduleOverlap,
 } from "../../base/queues/schedule-rules.js";
-import { jobFeaturesNotEnabled } from "../../base/refusals.js";
 import { abortable } from "../../base/waiting.js";
 import type { ScheduleMessage } from "../../wire/messages/queue-messages.js";
-import { clusterService, queueService } from "../../wire/services.js";
+import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
+import { checkJobFeatures } from "../connection/check-level.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { type Headers, type Key, writeRequest } from "../produce/send-options.js";
@@ -118,17 +117,9 @@ export class Schedules {
       priority: record.job?.priority,
       tenant: record.job?.tenant,
     };
-    if (overlap + missed > 0) await this.#checkLevel(options);
+    if (overlap + missed > 0) await checkJobFeatures(this.#metadata, SCHEDULE_RULES, options);
     const response = await this.#metadata.calls.call(queueService.SetSchedule, { schedule }, { timeoutMs: this.#timeoutMs, ...options });
     return scheduleDescription(response.schedule as ScheduleMessage);
-  }
-
-  /** A broker of an earlier release would ignore `overlap` and `missed`. */
-  async #checkLevel(limits: CallLimits): Promise<void> {
-    if (this.#metadata.cache.featureLevel >= JOB_FEATURES_LEVEL) return;
-    const { metadata } = await this.#metadata.calls.call(clusterService.GetMetadata, { pageSize: 1 }, limits);
-    const featureLevel = Math.max(1, metadata?.featureLevel ?? 0);
-    if (featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(featureLevel, SCHEDULE_RULES);
   }
 
   async list(topic: string, limits: CallLimits): Promise<ScheduleDescription[]> {

@@ -79,11 +79,9 @@ const listedJob = ({ keyPreview, valuePreview, valueBytes, resultPreview, result
   result: previewOf(resultPreview, resultBytes),
 });
 
-const wholeJob = (job: JobDetails): WholeJob => ({ ...listedJob(job), state: job.state, stack: job.stack, result: dataOf(resultOf(job), WHOLE_PREVIEW_BYTES) });
-
-/** Prefers a complete preview, because the client's JSON parser rounds the 64-bit numbers of other languages. */
-function resultOf({ result, resultPreview, resultBytes }: JobDetails): Buffer | undefined {
-  if (result === undefined) return undefined;
-  if (resultPreview !== undefined && resultPreview.length === resultBytes) return Buffer.from(resultPreview);
-  return Buffer.isBuffer(result) ? result : Buffer.from(JSON.stringify(result));
-}
+const wholeJob = (job: JobDetails): WholeJob => ({
+  ...listedJob(job),
+  state: job.state,
+  stack: job.stack,
+  result: dataOf(job.rawResult && Buffer.from(job.rawResult), WHOLE_PREVIEW_BYTES),
+});

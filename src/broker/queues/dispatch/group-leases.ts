@@ -178,7 +178,7 @@ export class GroupLeases {
       const fate = fateOf(settlement, state.tried.get(part[0] ?? 0) ?? UNTRIED, own ?? rules);
       const step = { kind: "settle", group: id, lease, ...fate, ...reported, offsets: part, ...(mayBeUncommitted && { mayBeUncommitted }) } as const;
       if (isLate) this.#lateResults += 1;
-      this.#write(step, isUrgent || isLate || outcome !== "done" || isStrict(settings) || this.#parts.results.isAwaited, (result) => {
+      this.#write(step, isUrgent || isLate || outcome !== "done" || isStrict(settings) || this.#isAwaited(part), (result) => {
         if (isLate && --this.#lateResults === 0) this.#parts.wake();
         if (left === 0) return;
         left = result instanceof Error ? 0 : left - 1;
@@ -207,6 +207,13 @@ export class GroupLeases {
   close(): void {
     this.#watch.close();
     this.#reminders.close();
+  }
+
+  /** Whether a caller or a parent may wait for the success of these jobs. */
+  #isAwaited(offsets: readonly number[]): boolean {
+    const { results, partition } = this.#parts;
+    const { flows } = partition.state;
+    return results.isAwaited || (flows !== undefined && offsets.some((offset) => flows.jobs.get(offset)?.link.parent != null));
   }
 
   #nextId(): number {
