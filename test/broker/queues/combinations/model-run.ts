@@ -201,7 +201,7 @@ export class ModelRun {
       if (spec.isTransactional) job.tx.send(this.quire.topic(EFFECTS), `${start.name}, attempt ${job.attempt}`);
       return new Promise((resolve, reject) => this.#starts.push({ ...start, call: { job, resolve, reject } }));
     };
-    const topic = this.quire.topic(spec.topic, { schema: { "~standard": { version: 1 as const, vendor: "test", validate } } });
+    const topic = this.quire.topic(spec.topic, { schema: { "~standard": { version: 1, validate } } });
     await topic.create({ partitions: spec.partitions, ifNotExists: true });
     const options = {
       ...{ order, onExpiry, ...(order === "key" && { afterDeadLetter }) },

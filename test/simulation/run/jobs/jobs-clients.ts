@@ -1,5 +1,5 @@
 import { startLocalMemberHost } from "../../../../src/client/consume/local-member-host.js";
-import { isUnfinished, nameOf } from "../../checkers/jobs/job-story.js";
+import { isUnfinished, jobsOfFlow, nameOf } from "../../checkers/jobs/job-story.js";
 import { SimClient, type SimClientOptions } from "../sim-client.js";
 import type { JobsObserver } from "./jobs-observer.js";
 import type { JobsPlan } from "./jobs-plan.js";
@@ -65,6 +65,8 @@ export class JobsClients {
       yield ["all jobs end", unfinished];
       promises.checkAtEnd(run.sends);
       tenants.checkAtEnd();
+      // Retention, snapshots and late attempts must not have changed a result.
+      for (const job of run.sends.flatMap(jobsOfFlow)) if (job.place !== undefined) run.awaited.add(job);
       yield ["all awaited results arrive", () => [...run.awaited].map(({ name }) => name)];
     } finally {
       for (const { stage, ends } of promises.stories) run.observer.count(ends[0] ?? stage);

@@ -46,8 +46,8 @@ export function withJobs(plan: Plan, random: RandomStream): Plan {
   const jobs: JobsPlan = {
     groups: [...topics, ...topics.slice(0, random.below(2))].map((topic, at) => drawGroup(random, topic, `g${at + 1}`)),
     schedule: { everyMs: 200 + random.below(800), overlap: oneOf(random, "skip", "wait"), missed: oneOf(random, "recent", "last", "all") },
-    sendMs: random.between(200, 600),
-    operationMs: random.between(300, 1_500),
+    sendMs: random.between(80, 300),
+    operationMs: random.between(200, 800),
   };
   // A trim deletes jobs, new partitions move ids, and several wrong clocks can delay a job for days.
   const excluded = ["trim", "more partitions", ...(isTimeCertain(plan) ? [] : ["clock jump"])];

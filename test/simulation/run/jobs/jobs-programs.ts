@@ -77,7 +77,7 @@ function drawFlow(life: JobsLife, depth: number): IntendedJob {
   const length = depth === 0 || (depth === 1 && random.oneIn(4)) ? 1 + random.below(3) : 0;
   const options = {
     ...(depth > 0 && { onFailure: oneOf(random, "fail", "skip", "hold", "ignore") }),
-    ...(random.oneIn(15) && { key: "k0", jobId: "unique-k0", unique: true }),
+    ...(random.oneIn(8) && { key: "k0", jobId: "unique-k0", unique: true }),
   };
   return drawJob(
     life,
@@ -111,6 +111,7 @@ export async function awaitResults({ quire, run, isOn, pause }: JobsLife): Promi
     run.observer.promises.awaited(job, outcome);
     run.observer.count("awaited results");
     run.awaited.delete(job);
+    asked.delete(job);
   };
   for (; isOn(); await pause(CHECK_MS)) for (const job of run.awaited) if (!asked.has(job)) void wait(job);
 }
