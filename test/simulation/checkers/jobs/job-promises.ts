@@ -63,10 +63,10 @@ export class JobPromises {
     });
   }
 
-  /** `outcome` is what `Queue.result` has returned, or the reason of its error. A duplicate leads to its original. */
+  /** `outcome` is what `Queue.result` has returned, or the reason of its error. A duplicate leads to its original while its record, which has the id, is kept. */
   awaited(job: IntendedJob, outcome: unknown): void {
     const allowed = this.#storiesOf(job)
-      .flatMap((story) => (isOriginal(story) ? story : this.#originalsOf(story)))
+      .flatMap((story) => (isOriginal(story) ? story : [...this.#originalsOf(story), ...(story.isTrimmed ? [story] : [])]))
       .flatMap(outcomesOf);
     if (allowed.some((each) => each === outcome)) return;
     this.#report(job.name, { invariant: "an awaited result is that of the attempt that counted", expected: `one of [${allowed}]`, actual: `${outcome}` });
@@ -83,7 +83,8 @@ export class JobPromises {
     for (const story of this.stories) {
       if (story.stage === "aborted") continue;
       this.#checkUnique(story);
-      if (story.ends[0] !== "cancelled" || story.mayBeCancelled || this.#successors(story).length > 0 || this.#hasFailedChild(story, ["skip"])) continue;
+      const isReplaced = this.#successors(story).some(({ proposedMs }) => proposedMs <= story.endedMs);
+      if (story.ends[0] !== "cancelled" || story.mayBeCancelled || isReplaced || this.#hasFailedChild(story, ["skip"])) continue;
       const invariant = story.job.options.debounceMs === undefined ? "a job is cancelled only for a reason" : "the last debounced send runs";
       this.#fail(story, invariant, "a request, a later send with its id, or a child that skips it", "it is cancelled without one");
     }

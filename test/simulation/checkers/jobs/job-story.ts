@@ -39,6 +39,8 @@ export interface JobStory extends JobPlace {
   lease: number;
   /** Whether a handler has returned a result, which may not have reached the log. */
   hasSucceeded: boolean;
+  /** Whether the log starts after its record. */
+  isTrimmed?: boolean;
   /** Whether the operator has asked to cancel it. */
   mayBeCancelled: boolean;
 }

@@ -35,6 +35,10 @@ export class GroupStories {
     promises.appended(story, story.job.name === SCHEDULE);
   }
 
+  trimmed(logStartOffset: number): void {
+    for (const story of this.#stories.values()) story.isTrimmed = story.offset < logStartOffset;
+  }
+
   /** Listens beside the leader while a replica applies an entry. The returned function must be called after the entry. */
   watch(state: QueueState, steps: readonly QueueStep[], proposedMs: number): () => void {
     const { id } = this.#options;

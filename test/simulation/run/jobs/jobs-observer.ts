@@ -111,6 +111,7 @@ export class JobsObserver {
     const watches = [...groups.values()].map((group) => group.watch(machine.stateOf(QueueState), steps, proposedMs));
     apply();
     for (const end of watches) end();
+    if (frame.kind === EntryKind.trim) for (const group of groups.values()) group.trimmed(machine.logStartOffset());
     for (const step of steps) {
       if (step.kind !== "begin" || groups.has(step.group)) continue;
       const identity = { id: step.group, name: this.#groupNames.get(step.group) ?? "", partition: Number(names.get(id)?.split("/")[1]) };
