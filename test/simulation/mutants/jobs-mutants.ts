@@ -21,14 +21,14 @@ export const jobsMutants: readonly Mutant[] = [
     "this.flows?.stepped(step, result);",
     'this.flows?.stepped(step, result); if (step.ending === "done") for (const at of step.offsets) if (this.flows?.jobs.get(at)?.childEnds.length) group.reopen(at, at + 1);',
   ]),
-  mutant("a parent gets the result of an attempt that was refused", [FLOW_STATE, "accepted.get(offset) !== 1", "false"]),
+  mutant("a parent gets the result of another job in the lease of its child", [FLOW_STATE, "step.results?.[at]", "step.results?.[0]"]),
   mutant("a wait gets the result of an attempt that was refused", ["broker/queues/results/note-results.js", "if (isAccepted)", "if (true)"]),
   mutant("a running job does not hold its unique id", [IDS, "!this.#succeededIn(id).has(offset)", "false"]),
   mutant("a job holds its unique id until all groups have finished it", [IDS, "!group.isUnfinished(offset) ||", ""]),
-  mutant("an aborted send cancels the last debounced job", [
+  mutant("a debounced job in a transaction replaces itself too", [
     STATE,
-    "const effects = this.idEffects.take(ranges);",
-    "const effects = this.idEffects.take(ranges); isCommitted ||= effects.length > 0;",
+    "this.#applyIdEffect(offset, effect, entry)",
+    "this.#applyIdEffect(offset, { ...effect, replaces: effect.replaces?.concat(offset) }, entry)",
   ]),
   mutant("the running jobs of a tenant do not count", [LENDER, "this.#concurrency - running", "this.#concurrency"]),
   mutant("the starts of a tenant are not charged", [LENDER, "this.#rates.charge(tenant, next());", "next();"]),
@@ -38,5 +38,5 @@ export const jobsMutants: readonly Mutant[] = [
     "return offset >= (this.since ??= replica.highWatermark) && state.isAwaited(offset) &&",
   ]),
   mutant("the parent of a failed child waits for ever", ["broker/queues/flows/flow-runner.js", "job.fatal === 0", "true"]),
-  mutant("a snapshot lacks the flows", [FLOW_STATE, "writeFlowJob(writer, job);", "if (job.ends.length === 0) writeFlowJob(writer, job);"]),
+  mutant("a snapshot lacks the finished jobs of flows", [FLOW_STATE, "writeFlowJob(writer, job);", "if (job.ends.length === 0) writeFlowJob(writer, job);"]),
 ];
