@@ -52,7 +52,8 @@ export function parseProtobuf(text: string, message: string | undefined, formerN
 /** Another file could change without a check. */
 function wellKnown(file: string): readonly protobuf.INamespace[] {
   const common = file.startsWith("google/protobuf/") ? protobuf.common.get(file) : null;
-  const files = common === null ? FURTHER_FILES.get(file) : [common];
+  // `@grpc/proto-loader` adds these files to `protobuf.common`, but without the files that they need.
+  const files = FURTHER_FILES.get(file) ?? (common === null ? undefined : [common]);
   if (files === undefined) throw new Error(`it imports ${file}, which is not a well-known type; copy the imported messages into the file`);
   return files;
 }

@@ -67,6 +67,8 @@ test("every change of a field's type that the check accepts keeps extreme values
 });
 
 test("a file can import each well-known file, alone or with the others, and declare custom options", async () => {
+  // Many programs load this library, which changes the files that protobufjs knows.
+  await import("@grpc/proto-loader");
   const types = Object.entries({ any: "Any", api: "Api", descriptor: "FileDescriptorSet", source_context: "SourceContext", struct: "Struct", type: "Type" });
   for (const used of [...types.map((one) => [one]), types]) {
     const imports = used.map(([name]) => `import "google/protobuf/${name}.proto";`).join(" ");
