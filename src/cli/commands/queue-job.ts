@@ -39,7 +39,7 @@ export const queueJobCommand = command({
       const job = await queue.job(which);
       if (job !== undefined) return args.json ? printJson(jsonOf(withoutBytes(job))) : print(textOf(withoutBytes(job)));
       const name = typeof which === "string" ? printable(which) : formatPlace(which);
-      const message = `${queueTitle(queue)} has no job ${name}; finished jobs stay only for the time of quire queue update --keep-finished`;
+      const message = `${queueTitle(queue)} has no job ${name}; to keep finished jobs, run: quire queue update ${group} --keep-finished 1h`;
       throw new QuireError("JOB_NOT_FOUND", message, { details: { topic, group } });
     });
   },

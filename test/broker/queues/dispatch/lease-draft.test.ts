@@ -60,6 +60,6 @@ test("a list that says nothing about any delivered job is empty", () => {
 test("after its delivery, a draft still knows what its grant needs", () => {
   const draft = mixedDraft();
   draft.takeDelivery(3, 9, [11], 0);
-  assert.deepEqual(draft.sorted(), { offsets: [0, 1, 10, 11, 12, 14], priorities: [0, 0, 0, 0, 5, 0], keys: [0, 0, 0, 77, 0, 0] });
+  assert.deepEqual(draft.sorted(), { offsets: [0, 1, 10, 11, 12, 14], priorities: [0, 0, 0, 0, 5, 0], keys: [0, 0, 0, 77, 0, 0], tenants: undefined });
   assert.deepEqual([draft.keyOf(11), draft.keyOf(1)], [77, 0]);
 });
