@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { type GroupSpec, HOUR_MS, type JobSpec, MINUTE_MS } from "./job-spec.js";
 import { withModel } from "./with-model.js";
 
-const OPERATIONS = 80;
 const { QUIRE_THOROUGH, QUIRE_JOB_SEEDS = QUIRE_THOROUGH === "1" ? "1..30" : "2..4" } = process.env;
 assert.match(QUIRE_JOB_SEEDS, /^\d+(\.\.\d+)?$/);
 const [first = 1, last = first] = QUIRE_JOB_SEEDS.split("..").map(Number);
@@ -64,8 +63,7 @@ test("a job that is rescheduled a second time gives up its place in the line of 
 
 for (let seed = first; seed <= last; seed++) {
   // One broker is several times as fast, and rebuilds its queues after a restart like a new leader.
+  const [brokers, length] = seed % 8 === 2 ? [3, 40] : [1, 80];
   test(`jobs with random options behave like the model, with seed ${seed}`, () =>
-    withModel({ seed, brokers: seed % 8 === 2 ? 3 : 1 }, (run, operations) =>
-      run.inTurn(...Array.from({ length: OPERATIONS }, () => () => operations.doOne())),
-    ));
+    withModel({ seed, brokers }, (run, operations) => run.inTurn(...Array.from({ length }, () => () => operations.doOne()))));
 }

@@ -119,7 +119,7 @@ export class JobModel {
     return namesakes(job.group, job.spec).findLast((each) => each.isUnfinished && !each.isReplaced) === job ? job.spec.options.jobId : undefined;
   }
 
-  /** A wait for a duplicate leads to the earlier job that its id stands for. */
+  /** A lookup of a duplicate leads to the earlier job that its id stands for. */
   originalOf(job: ModelJob): ModelJob {
     const all = namesakes(job.group, job.spec);
     const earlier = job.stage === "duplicate" ? all.slice(0, all.indexOf(job)) : [];

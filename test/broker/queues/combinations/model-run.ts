@@ -157,14 +157,15 @@ export class ModelRun {
     return differences.find(Boolean) ?? (overdue && `${overdue.name} does not start`) ?? this.#resultDifference();
   }
 
-  async #jobDifference(job: ModelJob): Promise<string | undefined> {
+  async #jobDifference(asked: ModelJob): Promise<string | undefined> {
+    const job = asked.group.spec.keepsFinished ? this.model.originalOf(asked) : asked;
     const isKept = job.isUnfinished || job.stage === "dead" || job.group.spec.keepsFinished;
     const expected = isKept ? { state: job.stateAt(this.model.nowMs), attempts: job.attempts, result: job.result } : "unknown";
-    if (isDeepStrictEqual(this.#compared.get(job), expected)) return undefined;
-    const found = await this.queueOf(job.group).job(this.model.idOf(job) ?? this.placeOf(job));
+    if (isDeepStrictEqual(this.#compared.get(asked), expected)) return undefined;
+    const found = await this.queueOf(job.group).job(this.model.idOf(asked) ?? this.placeOf(asked));
     const actual = found === undefined ? "unknown" : { state: found.outcome ?? found.state, attempts: found.attempts, result: found.result };
-    this.#compared.set(job, actual);
-    return differenceOf(job.name, actual, expected);
+    this.#compared.set(asked, actual);
+    return differenceOf(asked.name, actual, expected);
   }
 
   async #countsDifference(group: ModelGroup): Promise<string | undefined> {
