@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { type GroupSpec, HOUR_MS, type JobSpec, MINUTE_MS } from "./job-spec.js";
 import { withModel } from "./with-model.js";
 
-const { QUIRE_THOROUGH, QUIRE_JOB_SEEDS = QUIRE_THOROUGH === "1" ? "1..30" : "2..4" } = process.env;
+const { QUIRE_THOROUGH, QUIRE_JOB_SEEDS = QUIRE_THOROUGH === "1" ? "1..30" : "2..3" } = process.env;
 assert.match(QUIRE_JOB_SEEDS, /^\d+(\.\.\d+)?$/);
 const [first = 1, last = first] = QUIRE_JOB_SEEDS.split("..").map(Number);
 

@@ -1,6 +1,6 @@
 import { BACKOFF_MS, type GroupSpec, type JobSpec, MINUTE_MS } from "./job-spec.js";
 
-export type End = "done" | "dead" | "cancelled" | "expired" | "duplicate" | "discarded";
+type End = "done" | "dead" | "cancelled" | "expired" | "duplicate" | "discarded";
 export type Ending = "succeed" | "throw" | "postpone" | "reject";
 
 export const POSTPONED_MS = 20 * MINUTE_MS;
