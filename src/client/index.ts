@@ -93,8 +93,6 @@ export type {
   Strategy,
 } from "./consume/consume-options.js";
 export type { AssignedPartition, Consumer, PausedPartition } from "./consume/consumer.js";
-export type { ChildJob, FlowDescription, FlowJobState } from "./flow/flow-description.js";
-export type { Flow, FlowResult } from "./flow/flow-plan.js";
 export { type Handler, type HandlerContext, HandlerFailure, type TransactionalContext, type TransactionalHandler } from "./handlers/handler.js";
 export { connect } from "./load-and-connect.js";
 export type { ConnectOptions } from "./options/connect-options.js";
@@ -104,6 +102,7 @@ export type { SendJobOptions } from "./produce/send-job-options.js";
 export type { Headers, Key, SendOptions, SendResult, TombstoneOptions } from "./produce/send-options.js";
 export type { BatchHandler } from "./queue/batch-call.js";
 export type { WorkBatchesOptions } from "./queue/batch-options.js";
+export type { ChildJob, FlowDescription, FlowJobState } from "./queue/flow-description.js";
 export type { Job, JobHandler } from "./queue/job.js";
 export type { JobEvents } from "./queue/job-events.js";
 export type { ListJobsOptions, ListQueuesOptions, Queue } from "./queue/queue.js";
@@ -145,5 +144,6 @@ export type { Table, TableWriteOptions } from "./table/table.js";
 export type { TableOptions } from "./table/table-options.js";
 export type { TableChange } from "./table/table-rows.js";
 export type { Topic } from "./topic.js";
+export type { Flow, FlowResult } from "./transaction/flow-plan.js";
 export type { Transaction, TransactionSendOptions } from "./transaction/transaction.js";
 export type { TransactionOptions, TransactionResult } from "./transaction/transaction-runner.js";

@@ -23,7 +23,6 @@ import type { Consumer } from "./consume/consumer.js";
 import { Consumers } from "./consume/consumers.js";
 import { MemberHandles } from "./consume/member-handles.js";
 import { Copier } from "./copy/copier.js";
-import type { Flow, FlowResult } from "./flow/flow-plan.js";
 import type { Handler, TransactionalHandler } from "./handlers/handler.js";
 import type { ClientOptions } from "./options/connect-options.js";
 import { checkNames } from "./options/option-checks.js";
@@ -49,6 +48,7 @@ import { Topic } from "./topic.js";
 import { Tracing } from "./tracing/tracing.js";
 import { checkTransactionsEnabled } from "./transaction/check-transactions-enabled.js";
 import { Committer } from "./transaction/committer.js";
+import type { Flow, FlowResult } from "./transaction/flow-plan.js";
 import type { Transaction } from "./transaction/transaction.js";
 import { type TransactionOptions, type TransactionResult, TransactionRunner } from "./transaction/transaction-runner.js";
 

@@ -11,7 +11,7 @@ export const queueJobsCommand = command({
   examples: [
     ["$0 queue jobs mailer --state retrying", "jobs that have failed, with their errors and next attempts"],
     ["$0 queue jobs mailer --state running --watch", "workers and progress"],
-    ["$0 queue jobs mailer --state finished --search ada", "results, in a group with --keep-finished"],
+    ["$0 queue jobs mailer --state finished --search ada", "results, in a group that keeps finished jobs"],
     ["$0 consume emails --partition 3 --from 1200 --count 1", "the whole record of job 3:1200"],
   ],
   run: (args) => showJobs(args, args.state),

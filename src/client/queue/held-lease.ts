@@ -1,11 +1,11 @@
 import { assert } from "../../base/assert.js";
 import { RecordsCursor } from "../../wire/codecs/records-codec.js";
 import type { LeaseMessage } from "../../wire/messages/queue-messages.js";
-import type { ChildrenReader } from "../flow/children-reader.js";
 import { refuse } from "../options/option-checks.js";
 import { BodyCopier } from "../read/received-record.js";
 import type { Serializer } from "../shared/serializers.js";
 import type { Freshness } from "./block-watch.js";
+import type { ChildrenReader } from "./children-reader.js";
 import { attemptAt, Job } from "./job.js";
 import type { Verdicts } from "./verdicts.js";
 

@@ -1,12 +1,12 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import type { RecordsCursor } from "../../wire/codecs/records-codec.js";
-import type { ChildrenReader } from "../flow/children-reader.js";
-import type { ChildJob } from "../flow/flow-description.js";
 import { checkNumber, refuse } from "../options/option-checks.js";
 import { type BodyCopier, ReceivedRecord } from "../read/received-record.js";
 import type { Serializer } from "../shared/serializers.js";
 import { notTransactional, Transaction } from "../transaction/transaction.js";
+import type { ChildrenReader } from "./children-reader.js";
+import type { ChildJob } from "./flow-description.js";
 import type { JobVerdict, Verdicts } from "./verdicts.js";
 
 /** Runs one job. The job is done when the handler returns or its promise is fulfilled, and has failed if it throws. */

@@ -7,10 +7,10 @@ import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import { checkJobFeatures } from "../connection/check-level.js";
 import type { Metadata } from "../connection/metadata.js";
-import { type FlowDescription, flowDescription } from "../flow/flow-description.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { jobOptionsOf, type SendJobOptions } from "../produce/send-job-options.js";
 import { configureQueue, type QueueConfiguration } from "./configure-queue.js";
+import { type FlowDescription, flowDescription } from "./flow-description.js";
 import { JobEvents, type JobEventsParts } from "./job-events.js";
 import { checkResultsLevel, getJob, referenceToId, resultOf } from "./job-lookup.js";
 import {

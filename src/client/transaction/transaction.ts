@@ -1,7 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { limits, MIB } from "../../base/limits.js";
 import { shown } from "../../base/shown.js";
-import { type Flow, FlowPlan } from "../flow/flow-plan.js";
 import { isThenable } from "../handlers/handler.js";
 import { checkNames, refuse } from "../options/option-checks.js";
 import { recordSize } from "../produce/record-size.js";
@@ -10,6 +9,7 @@ import { type Key, type SendOptions, withTombstoneKey } from "../produce/send-op
 import { recordTooLarge, type WriteRequest } from "../produce/topic-writer.js";
 import type { Topic } from "../topic.js";
 import type { OffsetProgress } from "./commit-request.js";
+import { type Flow, FlowPlan } from "./flow-plan.js";
 import { StagedRecord } from "./staged-record.js";
 
 /** The options of `Topic.send`, except those that a transaction cannot keep. */

@@ -205,6 +205,15 @@ function writeLease(sink: Sink, tag: number, lease: Init<LeaseMessage>): void {
   sink.end();
 }
 
+/** Stands for each list that most leases lack, and never changes. */
+const UNUSED: number[] = [];
+
+function withIntegers(reader: ProtoReader, tag: number, list: number[]): number[] {
+  const own = list === UNUSED ? [] : list;
+  reader.integers(tag, own);
+  return own;
+}
+
 function readLease(reader: ProtoReader): LeaseMessage {
   const lease: Draft<LeaseMessage> = {
     partition: 0,
@@ -216,10 +225,10 @@ function readLease(reader: ProtoReader): LeaseMessage {
     jobIds: [],
     records: NO_BYTES,
     alone: false,
-    expiresMs: [],
+    expiresMs: UNUSED,
     sentMs: 0,
     wantsResults: false,
-    tenants: [],
+    tenants: UNUSED,
   };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Lease.partition) lease.partition = reader.int32();
@@ -231,10 +240,10 @@ function readLease(reader: ProtoReader): LeaseMessage {
     else if (tag === Lease.jobIds) lease.jobIds.push(reader.string());
     else if (tag === Lease.records) lease.records = reader.bytes();
     else if (tag === Lease.alone) lease.alone = reader.bool();
-    else if (isList(tag, Lease.expiresMs)) reader.integers(tag, lease.expiresMs);
+    else if (isList(tag, Lease.expiresMs)) lease.expiresMs = withIntegers(reader, tag, lease.expiresMs);
     else if (tag === Lease.sentMs) lease.sentMs = reader.integer();
     else if (tag === Lease.wantsResults) lease.wantsResults = reader.bool();
-    else if (isList(tag, Lease.tenants)) reader.integers(tag, lease.tenants);
+    else if (isList(tag, Lease.tenants)) lease.tenants = withIntegers(reader, tag, lease.tenants);
     else reader.skip(tag);
   }
   return lease;

@@ -13,7 +13,7 @@ const inState: readonly Mutant[] = [
   mutant("results: a group has no bound", [STORE, "this.#bytes > this.#keeping.bytes", "false"]),
   mutant("results: a partition has no bound", [STORE, "this.#owner.pageFilled();", ";"]),
   mutant("results: stack traces have no bound", ["broker/queues/results/job-stacks.js", "this.#bytes <= resultLimits.stacksBytes", "true"]),
-  mutant("results: a repeated import adds its jobs again", [STORE, "this.get(offset) === undefined", "true"]),
+  mutant("results: a repeated import adds its jobs again", [STORE, "isNews(job, this.get(job.offset))", "true"]),
   mutant("results: a replaced leader denies a job", [FIND, "await confirmLeader(dispatcher);", ""]),
 ];
 

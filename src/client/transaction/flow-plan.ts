@@ -5,7 +5,7 @@ import { checkNames, refuse } from "../options/option-checks.js";
 import { JOB_NAMES } from "../produce/send-job-options.js";
 import type { SendOptions, SendResult } from "../produce/send-options.js";
 import type { Topic } from "../topic.js";
-import type { StagedRecord } from "../transaction/staged-record.js";
+import type { StagedRecord } from "./staged-record.js";
 
 /** A job, and the jobs for which it waits. */
 export interface Flow extends Omit<SendOptions, "signal" | "replace" | "debounceMs"> {

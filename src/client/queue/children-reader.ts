@@ -3,8 +3,8 @@ import { queueLimits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { queueService } from "../../wire/services.js";
 import type { Metadata } from "../connection/metadata.js";
-import type { JobPlace } from "../queue/queue-description.js";
 import { type ChildJob, childJob } from "./flow-description.js";
+import type { JobPlace } from "./queue-description.js";
 
 interface Read {
   readonly offset: number;

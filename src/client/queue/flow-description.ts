@@ -1,7 +1,7 @@
 import { ON_FAILURE, type OnChildFailure } from "../../base/queues/flow-link.js";
 import type { FlowJobMessage } from "../../wire/messages/queue-messages.js";
-import { decodeResult } from "../queue/job-result.js";
-import type { JobPlace, JobState } from "../queue/queue-description.js";
+import { decodeResult } from "./job-result.js";
+import type { JobPlace, JobState } from "./queue-description.js";
 
 /** A `blocked` job waits for children. A `missing` one was deleted before it had ended. `pending` stands for any unfinished state. */
 export type FlowJobState = JobState | "blocked" | "pending" | "done" | "cancelled" | "expired" | "duplicate" | "discarded" | "skipped" | "missing";
