@@ -1,3 +1,4 @@
+import { InFlightMap } from "../../../base/algorithms/in-flight-map.js";
 import { QuireError } from "../../../base/errors.js";
 import { KIB } from "../../../base/limits.js";
 import type { Clock, Timer } from "../../../base/ports.js";
@@ -44,7 +45,8 @@ export class StepWriter {
   readonly #clock: Clock;
   readonly #resumed: () => void;
   #pending: Pending[] = [];
-  readonly #proposed = new Set<readonly Pending[]>();
+  readonly #proposed = new InFlightMap<number, readonly Pending[]>();
+  #proposals = 0;
   #timer: Timer | undefined;
   /** The monotonic times at which the oldest pending step was added, and at which the last two batches were proposed. */
   #addedMs = 0;
@@ -67,7 +69,7 @@ export class StepWriter {
   }
 
   get unapplied(): QueueStep[] {
-    return [...this.#proposed, this.#pending].flat().map(({ step }) => step);
+    return [...this.#proposed.values(), this.#pending].flat().map(({ step }) => step);
   }
 
   /** Proposes the step at the end of this turn of the event loop. `done` may be called while an entry is applied. */
@@ -132,9 +134,10 @@ export class StepWriter {
   }
 
   #propose(steps: readonly Pending[]): void {
-    this.#proposed.add(steps);
+    const proposal = this.#proposals++;
+    this.#proposed.set(proposal, steps);
     this.#replica.propose({ kind: EntryKind.queueSteps, body: encodeSteps(steps.map(({ step }) => step)) }, (outcome) => {
-      this.#proposed.delete(steps);
+      this.#proposed.delete(proposal);
       const isRefused = outcome instanceof QuireError && outcome.reason !== "WRITE_OUTCOME_UNKNOWN";
       if (isRefused && this.#closed === undefined) return this.#retry(steps);
       const { results } = this.#state;
