@@ -7,6 +7,7 @@ import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { connectionOptions } from "../options/connection.js";
 import { durationWithin, jobOf, whichJobOptions } from "../options/job-options.js";
+import { parseTime } from "../options/parse-time.js";
 import { jsonOption } from "../options/shared-options.js";
 import { print, printJson, printMessage } from "../output/print.js";
 import { queueArgument, queueTitle, queueTopicOption, withQueue } from "../queues/find-queue.js";
@@ -47,7 +48,8 @@ export const queuePromoteCommand = command({
 /** @throws QuireError INVALID_FIELD */
 function dateOf(text: string | undefined): Date {
   if (text === undefined) throw new QuireError("INVALID_FIELD", "no time is named; give --delay or --at");
-  if (/^\d{4}-\d\d-\d\d/.test(text) && !Number.isNaN(Date.parse(text))) return new Date(text);
+  const time = parseTime(text);
+  if (time !== undefined) return time;
   throw new QuireError("INVALID_FIELD", `--at ${text} is not a time such as 2030-01-31T08:00Z`);
 }
 

@@ -1,8 +1,10 @@
 /** A record as one line of JSON: `quire consume --json` writes it, and `quire produce --records` reads it. */
+
 import { isUtf8 } from "node:buffer";
 import { QuireError } from "../../base/errors.js";
 import { NO_TIMESTAMP } from "../../base/records/kafka-batch.js";
 import type { ReceivedRecord, RecordHeader } from "../../client/index.js";
+import { hasImpossibleDay } from "../options/parse-time.js";
 import type { LineRecord } from "./parse-line.js";
 
 /**
@@ -36,7 +38,7 @@ export function parseJsonRecord(line: Buffer): LineRecord {
   const fields = objectOf(parsedJson(line));
   const { timestamp, headers = [] } = fields as { timestamp?: unknown; headers?: unknown };
   if (!Array.isArray(headers)) throw notRecord("its headers are not a list");
-  const timestampMs = typeof timestamp === "string" ? Date.parse(timestamp) : undefined;
+  const timestampMs = typeof timestamp === "string" && !hasImpossibleDay(timestamp) ? Date.parse(timestamp) : undefined;
   if ((timestamp ?? undefined) !== undefined && !Number.isFinite(timestampMs)) throw notRecord("its timestamp is not a time");
   return {
     key: bytesIn(fields, "key") ?? undefined,

@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
+import { parseTime } from "./parse-time.js";
 import { durationOf } from "./unit-options.js";
 
 /**
@@ -29,15 +30,11 @@ export function parseOffsetOption(flag: string, text: string, nowMs: number): Of
   } else {
     const age = /[a-zM]$/.test(text) ? durationOf(flag, text) : undefined;
     if (age !== undefined) return { timestampMs: Math.max(0, nowMs - age) };
-    // Without a zone, JavaScript reads a date alone as UTC, but a date with a time as local.
-    const time = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text.length === 10 ? `${text}T00:00` : text) : Number.NaN;
-    if (time >= 0 && isDay(text.slice(0, 10))) return { timestampMs: time };
+    const time = parseTime(text);
+    if (time !== undefined) return { timestampMs: time.getTime() };
   }
   throw new QuireError(
     "INVALID_FIELD",
     `--${flag} ${text} is not earliest, latest, an offset, an age such as 15m, or a time such as 2026-01-31T08:00Z or @1769846400000`,
   );
 }
-
-/** JavaScript reads February 31 as a day in March. */
-const isDay = (date: string): boolean => new Date(date).getUTCDate() === Number(date.slice(-2));

@@ -3,6 +3,7 @@ import { isJsonObject } from "../../base/is-json-object.js";
 import { flowLimits } from "../../base/queues/flow-link.js";
 import { shown } from "../../base/shown.js";
 import type { Flow } from "../../client/index.js";
+import { parseTime } from "../options/parse-time.js";
 
 /** Converts the names of topics and the times in the file of a flow. The client checks the rest. @throws QuireError INVALID_FIELD, INVALID_NAME */
 export function flowOfJson(json: unknown, topicOf: (name: string) => Flow["topic"], path: readonly number[] = []): Flow {
@@ -19,8 +20,8 @@ export function flowOfJson(json: unknown, topicOf: (name: string) => Flow["topic
   const timeOf = (name: string): Date | undefined => {
     const text = json[name];
     if (text === undefined) return undefined;
-    const isTime = typeof text === "string" && /^\d{4}-\d\d-\d\d/.test(text) && !Number.isNaN(Date.parse(text));
-    return isTime ? new Date(text) : refuse(`has ${name} ${shown(text)}; use a time such as "2030-01-31T08:00Z"`);
+    const time = typeof text === "string" ? parseTime(text) : undefined;
+    return time ?? refuse(`has ${name} ${shown(text)}; use a time such as "2030-01-31T08:00Z"`);
   };
   return {
     ...json,
