@@ -25,6 +25,6 @@ test("a flow is sent from a file unless a value would change, and the advised co
   const { stdout, stderr } = await send("1");
   const [, advised = ""] = /^Sent 3 jobs\. See quire (.*)/.exec(stdout) ?? assert.fail(stderr);
   assert.match((await quire(advised)).stdout, /^steps +run +0:\d+ +all +blocked .*\n├ steps .* waiting +hold .*\n└ steps .* delayed +fail /m);
-  assert.match((await send("1")).stderr, /JOB_ALREADY_EXISTS/);
+  assert.match((await send("1")).stderr, /the flow was not created, because the job id "all" is taken/);
   assert.match((await quire("flow show run --topic steps --job 0:999")).stderr, /is in no flow/);
 });
