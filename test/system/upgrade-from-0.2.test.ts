@@ -129,7 +129,11 @@ test("a cluster of 0.2.0 keeps its jobs, schedules and groups through an upgrade
   await restart(2, "this");
   await restart(1, "released");
   await checkJobFeaturesAreRefused(quire);
-  await assert.rejects(quire.raiseFeatureLevel(), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+  // Either version may be the controller. That of 0.2.0 knows no higher level, and answers with the current one.
+  await quire.raiseFeatureLevel().then(
+    (unchanged) => assert.equal(unchanged, 8),
+    (error) => assert.equal(error.reason, "FEATURE_LEVEL_UNSUPPORTED"),
+  );
   await restart(1, "this");
   await restart(3, "this");
   assert.equal((await quire.cluster()).featureLevel, 8);
