@@ -29,7 +29,7 @@ export const queueJobCommand = command({
   },
   examples: [
     ["$0 queue job mailer --job 3:1200", "why a job has failed"],
-    ["$0 queue job renderer --id report-7 --wait --json", "in a group with --keep-finished"],
+    ["$0 queue job renderer --id report-7 --wait --json", "in a group that keeps finished jobs"],
   ],
   async run(args) {
     const which = jobOf(args);
