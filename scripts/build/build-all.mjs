@@ -11,7 +11,7 @@ const SETTINGS = ["package.json", "package-lock.json", "node_modules/.package-lo
 /** @param {{ checksTypes: boolean }} options */
 export async function buildAll({ checksTypes }) {
   const stages = new Stages(root, [...SETTINGS, ...filesIn("scripts/build")]);
-  const protos = filesIn("proto/quire", "proto/google");
+  const protos = filesIn("proto/quire", "proto/google", generate.ROCKETMQ_PROTOS);
   await together([
     stages.run("message-types", protos, generate.writeMessageTypes),
     stages.run("kafka-codecs", filesIn("scripts/kafka-codec"), generate.writeKafkaCodecs),

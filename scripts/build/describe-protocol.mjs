@@ -3,10 +3,10 @@ import { resolve } from "node:path";
 import protobuf from "protobufjs";
 import { root } from "../lib/project.mjs";
 
-/** @param {readonly string[]} paths absolute, or relative to the folder `proto` */
-export function describeProtocol(paths) {
+/** @param {readonly string[]} paths absolute, or relative to `folder` */
+export function describeProtocol(paths, folder = "proto") {
   const files = new protobuf.Root();
-  files.resolvePath = (_from, path) => (path.startsWith("google/protobuf/") ? path : resolve(root, "proto", path));
+  files.resolvePath = (_from, path) => (path.startsWith("google/protobuf/") ? path : resolve(root, folder, path));
   files.loadSync([...paths]).resolveAll();
   const definitions = definitionsIn(files);
   const services = definitions.filter((each) => each instanceof protobuf.Service);

@@ -23,6 +23,9 @@ const PUBLIC_FILES = [
   "statistics",
   "transaction",
 ].map((name) => `quire/v1/${name}.proto`);
+/** Outside of `proto`, so that buf's checks, reflection and the client see only Quire's own protocol. */
+export const ROCKETMQ_PROTOS = "src/protocols/rocketmq/proto";
+const ROCKETMQ_FILE = "apache/rocketmq/v2/service.proto";
 const dist = (/** @type {string} */ path) => join(root, "dist", "src", path);
 
 /** Writes the types of the public messages, which `src/wire/messages/generated-message.ts` refines. */
@@ -31,7 +34,8 @@ export async function writeMessageTypes() {
   rmSync(join(root, folder), { recursive: true, force: true });
   const decoding = ["--longs=Number", "--enums=Number", "--defaults", "--oneofs"];
   const naming = ["--inputTemplate=%sInit", "--outputTemplate=%s", "--importFileExtension=.js", "--includeComments", "--grpcLib=@grpc/grpc-js"];
-  await startTool("proto-loader-gen-types", [...decoding, ...naming, "--includeDirs=proto", `--outDir=${folder}`, "--", ...PUBLIC_FILES]);
+  const folders = ["--includeDirs", "proto", ROCKETMQ_PROTOS, `--outDir=${folder}`];
+  await startTool("proto-loader-gen-types", [...decoding, ...naming, ...folders, "--", ...PUBLIC_FILES, ROCKETMQ_FILE]);
   return filesIn(folder);
 }
 
@@ -51,16 +55,18 @@ export async function writeDescriptorSets() {
   return [protocol, health];
 }
 
-/** Writes the `.proto` files as a module, so that no program reads them when it runs. */
+/** Writes the `.proto` files as modules, so that no program reads them when it runs. */
 export async function writeDescriptors() {
   const { describeProtocol } = await import("./describe-protocol.mjs");
-  const { services, types } = describeProtocol([
+  const own = describeProtocol([
     ...PUBLIC_FILES,
     "quire/internal/v1/peer.proto",
     join(root, "node_modules/grpc-health-check/proto/health/v1/health.proto"),
     join(root, "node_modules/@grpc/reflection/build/proto/grpc/reflection/v1/reflection.proto"),
   ]);
-  return [write(dist("wire/descriptors.js"), `export const services = ${JSON.stringify(services)};\nexport const types = ${JSON.stringify(types)};\n`)];
+  return Object.entries({ wire: own, "protocols/rocketmq": describeProtocol([ROCKETMQ_FILE], ROCKETMQ_PROTOS) }).map(([folder, { services, types }]) =>
+    write(dist(`${folder}/descriptors.js`), `export const services = ${JSON.stringify(services)};\nexport const types = ${JSON.stringify(types)};\n`),
+  );
 }
 
 /** Writes the module that `src/client/registry/google-files.d.ts` declares, with Google's licence. */

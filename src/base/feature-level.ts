@@ -82,5 +82,8 @@ export const AMQP_LEVEL = 9;
 /** The mappings of MQTT names in the metadata, sessions and retained messages in partitions, and the messages between brokers about them. */
 export const MQTT_LEVEL = 9;
 
+/** What RocketMQ clients need: half messages, deadlines of single jobs, and access keys. */
+export const ROCKETMQ_LEVEL = 9;
+
 /** Kept results, modes of job ids, retries of single jobs, limits for tenants, flows, and schedules that do not overlap. */
 export const JOB_FEATURES_LEVEL = 9;

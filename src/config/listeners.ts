@@ -1,5 +1,5 @@
 /** The table of listeners: the protocols that a broker can serve beside gRPC, each on a port of its own. README.md says what follows from a row. */
-import { AMQP_LEVEL, KAFKA_LEVEL, MQTT_LEVEL } from "../base/feature-level.js";
+import { AMQP_LEVEL, KAFKA_LEVEL, MQTT_LEVEL, ROCKETMQ_LEVEL } from "../base/feature-level.js";
 
 export interface ListenerRow<Name extends string = string> {
   /** The section of the protocol's settings, its flag, its key in the addresses of a broker, and its port in Kubernetes. Lower-case letters and digits. */
@@ -44,6 +44,16 @@ const rows = [
     featureLevel: MQTT_LEVEL,
     clientsFindLeaders: false,
     connectWith: (addresses) => addresses.map((address) => `mqtt://${address}`).join(" "),
+  },
+  {
+    name: "rocketmq",
+    title: "RocketMQ",
+    usualPort: 8081,
+    featureLevel: ROCKETMQ_LEVEL,
+    clientsFindLeaders: false,
+    connectWith: (addresses) => `endpoints=${addresses.join(";")}`,
+    // RocketMQ's clients have no call that creates a topic.
+    dev: { settings: { autoCreateTopics: "true" }, effect: "missing topics are created for them" },
   },
 ] as const satisfies readonly ListenerRow[];
 

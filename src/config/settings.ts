@@ -166,6 +166,7 @@ export const settings = {
     "mqtt.origins": origins({
       doc: "Web pages that may use MQTT without a password or token, beside those on `localhost` and on the broker's host. `*`: all.",
     }),
+    "rocketmq.autoCreateTopics": yesOrNo({ default: false, doc: "Whether a missing topic is created when a RocketMQ client asks for its route." }),
   }),
 
   "tls.certFile": file("PEM file with this broker's certificate. With it, all ports use TLS. The files are reloaded when they change."),

@@ -19,6 +19,14 @@ export interface GeneratedMethod extends MethodCodecs {
   readonly responseStream: boolean;
 }
 
+/** The descriptors of a set of `.proto` files. */
+export interface Schema {
+  readonly services: typeof services;
+  readonly types: typeof types;
+}
+
+const OWN_SCHEMA: Schema = { services, types };
+
 export const DECODING = { longs: Number, defaults: true, oneofs: true } as const;
 
 /**
@@ -30,15 +38,21 @@ export const DECODING = { longs: Number, defaults: true, oneofs: true } as const
 export function generatedMethods(
   service: string,
   codecsOf: (service: string, method: string, descriptor: MethodDescriptor) => MethodCodecs = (_service, _method, descriptor) => lightCodecs(descriptor),
+  schema = OWN_SCHEMA,
 ): Readonly<Record<string, GeneratedMethod>> {
-  const methods = services[service];
+  const methods = schema.services[service];
   assert(methods !== undefined, `the .proto files define ${service}`);
   return Object.fromEntries(
-    Object.entries(methods).map(([name, method]) => [name, generatedMethod(`/${service}/${name}`, method, () => codecsOf(service, name, method))]),
+    Object.entries(methods).map(([name, method]) => [name, generatedMethod(`/${service}/${name}`, method, schema, () => codecsOf(service, name, method))]),
   );
 }
 
-function generatedMethod(path: string, { request, response, requestStream, responseStream }: MethodDescriptor, create: () => MethodCodecs): GeneratedMethod {
+function generatedMethod(
+  path: string,
+  { request, response, requestStream, responseStream }: MethodDescriptor,
+  schema: Schema,
+  create: () => MethodCodecs,
+): GeneratedMethod {
   let created: MethodCodecs | undefined;
   const codecs = (): MethodCodecs => {
     created ??= create();
@@ -51,14 +65,14 @@ function generatedMethod(path: string, { request, response, requestStream, respo
     requestStream,
     responseStream,
     requestSerialize: (message) => codecs().requestSerialize(message),
-    requestDeserialize: (bytes) => codecs().requestDeserialize(checked(request, bytes, requestLists)),
+    requestDeserialize: (bytes) => codecs().requestDeserialize(checked(typeNamed(request, schema), bytes, requestLists)),
     responseSerialize: (message) => codecs().responseSerialize(message),
-    responseDeserialize: (bytes) => codecs().responseDeserialize(checked(response, bytes, UNLIMITED_LISTS)),
+    responseDeserialize: (bytes) => codecs().responseDeserialize(checked(typeNamed(response, schema), bytes, UNLIMITED_LISTS)),
   };
 }
 
-function checked(typeName: string, bytes: Buffer, limits: ListLimits): Buffer {
-  checkMessage(typeNamed(typeName), bytes, limits);
+function checked(type: protobuf.Type, bytes: Buffer, limits: ListLimits): Buffer {
+  checkMessage(type, bytes, limits);
   return bytes;
 }
 
@@ -71,34 +85,34 @@ const lightCodecs = ({ request, response }: MethodDescriptor): MethodCodecs => (
 
 const serialize = (type: protobuf.Type, message: object): Buffer => type.encode(type.fromObject(message)).finish() as Buffer;
 
-const deserialize = (type: protobuf.Type, bytes: Buffer): object => type.toObject(type.decode(bytes), DECODING);
+export const deserialize = (type: protobuf.Type, bytes: Buffer): object => type.toObject(type.decode(bytes), DECODING);
 
 const resolved = new Map<string, protobuf.Type>();
 
 /** Resolves a type when it is first used. Most programs use few of the types, and resolving all of them would delay every start. */
-function typeNamed(name: string): protobuf.Type {
+export function typeNamed(name: string, schema = OWN_SCHEMA): protobuf.Type {
   const known = resolved.get(name);
   if (known !== undefined) return known;
-  const type = rootWith(name).lookupType(name);
+  const type = rootWith(name, schema).lookupType(name);
   resolved.set(name, type);
   return type;
 }
 
 /** Returns a namespace with a type and all types that it needs. */
-function rootWith(name: string): protobuf.Namespace {
+function rootWith(name: string, schema: Schema): protobuf.Namespace {
   const root = new protobuf.Root();
-  for (const each of withUsedTypes([name])) {
+  for (const each of withUsedTypes([name], schema)) {
     const dot = each.lastIndexOf(".");
-    root.define(each.slice(0, dot), { [each.slice(dot + 1)]: types[each]?.json ?? {} });
+    root.define(each.slice(0, dot), { [each.slice(dot + 1)]: schema.types[each]?.json ?? {} });
   }
   return root.resolveAll();
 }
 
 /** Returns the names of these top-level types, and of all that they need. */
-export function withUsedTypes(given: readonly string[]): ReadonlySet<string> {
+export function withUsedTypes(given: readonly string[], schema = OWN_SCHEMA): ReadonlySet<string> {
   const names = new Set(given);
   for (const name of names) {
-    const type = types[name];
+    const type = schema.types[name];
     assert(type !== undefined, `the .proto files define ${name}`);
     for (const used of type.uses) names.add(used);
   }

@@ -1,4 +1,5 @@
 import { mqttMetrics } from "./mqtt-metrics.js";
+import { rocketmqMetrics } from "./rocketmq-metrics.js";
 import { topicMetrics } from "./topic-metrics.js";
 
 interface Metric {
@@ -342,6 +343,7 @@ export const metrics = {
     help: "AMQP connections whose publishes are blocked, by a full disk or a long wait.",
   },
   ...mqttMetrics,
+  ...rocketmqMetrics,
   quire_feeds: {
     type: "gauge",
     labels: [],

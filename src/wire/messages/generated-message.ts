@@ -38,7 +38,7 @@ type Definitions = (AdminProto &
 export type GeneratedMessage<Name extends keyof Definitions> = Definitions[Name] extends MessageTypeDefinition<infer _, infer Output> ? Decoded<Output> : never;
 
 /** Converts a generated type to the exact type of the deserialized message: with read-only properties, any number for an enum, and a union for a `oneof`. */
-type Decoded<Value> = Value extends number
+export type Decoded<Value> = Value extends number
   ? number
   : Value extends string | boolean | Buffer | null | undefined
     ? Value

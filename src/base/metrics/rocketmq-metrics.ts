@@ -1,0 +1,8 @@
+/** The part of the table in `metrics.ts` for RocketMQ. */
+export const rocketmqMetrics = {
+  quire_rocketmq_requests_total: {
+    type: "counter",
+    labels: ["method", "code"],
+    help: "Answered calls of RocketMQ clients, by method and by the code of their status, such as OK or TOPIC_NOT_FOUND.",
+  },
+} as const;
