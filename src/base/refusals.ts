@@ -8,6 +8,7 @@ import {
   OPERATIONS_LEVEL,
   QUEUES_LEVEL,
   RELAY_LEVEL,
+  ROCKETMQ_LEVEL,
   SECURITY_LEVEL,
   TRANSACTIONS_LEVEL,
 } from "./feature-level.js";
@@ -118,6 +119,13 @@ export const relayNotEnabled = (featureLevel: number): QuireError =>
     "FEATURE_LEVEL_UNSUPPORTED",
     `streams through any broker need feature level ${RELAY_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: RELAY_LEVEL } },
+  );
+
+export const accessKeysNotEnabled = (obstacle: string): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `access keys need feature level ${ROCKETMQ_LEVEL}, and ${obstacle}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: ROCKETMQ_LEVEL } },
   );
 
 export const usersNotEnabled = (featureLevel: number): QuireError =>

@@ -33,8 +33,10 @@ export interface StoredPassword extends Partial<PasswordVerifiers> {
 
 export interface StoredToken {
   readonly id: string;
-  /** The SHA-256 hash of the token, in Base64. */
+  /** The SHA-256 hash of the token, in Base64. Empty for an access key, which therefore matches no bearer token. */
   readonly hash: string;
+  /** Present for an access key, from feature level 9 on. Checking a signature needs the secret itself. */
+  readonly secret?: string;
   readonly description: string;
   readonly createdMs: number;
   /** In cluster time. 0: never. */
@@ -92,7 +94,7 @@ export interface DeleteUser {
   readonly user: string;
 }
 
-export interface CreateToken extends Pick<StoredToken, "id" | "hash" | "description"> {
+export interface CreateToken extends Pick<StoredToken, "id" | "hash" | "secret" | "description"> {
   readonly kind: "create-token";
   readonly user: string;
   /** 0: unlimited. */
@@ -117,22 +119,22 @@ export interface SetQuota {
   readonly quota: Quota;
 }
 
-/** From feature level 5 on. No command contains a password or a token. */
+/** From feature level 5 on. The only secret in any command is that of an access key. */
 export type AccessCommand = SetUser | DeleteUser | CreateToken | DeleteToken | ChangeRules | SetQuota;
 
-/** A user without its verifiers and hashes. */
+/** A user without its verifiers, hashes and secrets. */
 export interface UserDescription {
   readonly name: string;
   readonly roles: readonly string[];
   readonly hasPassword: boolean;
-  readonly tokens: readonly Omit<StoredToken, "hash">[];
+  readonly tokens: readonly (Omit<StoredToken, "hash" | "secret"> & { readonly accessKey: boolean })[];
 }
 
 export const describeUser = ({ name, roles, password, tokens }: StoredUser): UserDescription => ({
   name,
   roles,
   hasPassword: password !== undefined,
-  tokens: tokens.map(({ id, description, createdMs, expiresMs }) => ({ id, description, createdMs, expiresMs })),
+  tokens: tokens.map(({ id, description, createdMs, expiresMs, secret }) => ({ id, description, createdMs, expiresMs, accessKey: secret !== undefined })),
 });
 
 export interface AccessChange {

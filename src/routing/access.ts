@@ -2,8 +2,8 @@
 
 import { checkRuleNamesAtLevel } from "../base/access/rule-names.js";
 import type { CallContext } from "../base/call-context.js";
-import { SECURITY_LEVEL } from "../base/feature-level.js";
-import { usersNotEnabled } from "../base/refusals.js";
+import { ROCKETMQ_LEVEL, SECURITY_LEVEL } from "../base/feature-level.js";
+import { accessKeysNotEnabled, usersNotEnabled } from "../base/refusals.js";
 import type { AccessChange, AccessCommand, IdentityView } from "../cluster/access-info.js";
 import type { ClusterView } from "../cluster/view.js";
 import { awaitBrokers } from "./await-brokers.js";
@@ -25,6 +25,9 @@ export async function changeAccess(routing: Routing, command: AccessCommand, con
   const { view, accessAdmin, forwarder } = routing;
   checkUsersEnabled(view);
   if (command.kind === "change-rules") checkRuleNamesAtLevel(command.add, view.featureLevel);
+  if (command.kind === "create-token" && command.secret !== undefined && view.featureLevel < ROCKETMQ_LEVEL) {
+    throw accessKeysNotEnabled(`the cluster has level ${view.featureLevel}`);
+  }
   const change = await forwarder.run(context, {
     to: "controller",
     writes: true,

@@ -13,7 +13,7 @@ import type { Copy, PartitionFacts } from "../../src/doctor/folder-contents.js";
 import { stepsOf } from "../../src/doctor/recovery/broker-steps.js";
 import { lossReport } from "../../src/doctor/recovery/loss-report.js";
 import { planRecovery } from "../../src/doctor/recovery/plan-recovery.js";
-import type { Survey } from "../../src/doctor/recovery/survey.js";
+import { encodeSurvey, type Survey, sharedSurvey } from "../../src/doctor/recovery/survey.js";
 import { topicDefaultsOf } from "../../src/node/topic-defaults.js";
 
 const NODES = [1, 2, 3, 4, 5].map(nodeId);
@@ -142,6 +142,22 @@ test("a survivor that did not vote on the metadata takes the vote of a lost brok
   const { after, metadataStart } = planRecovery([survey], [1, 2, 3]);
   assert.deepEqual(after.sections.brokers.voters, [4, 2, 3]);
   assert.deepEqual(metadataStart.configuration.voters, [{ replicaId: 4, nodeId: 4 }]);
+});
+
+test("a shared survey has no access keys, and its plan keeps the other tokens", () => {
+  const state = new MetadataState(founding);
+  const token = { kind: "create-token", user: "shop", description: "", lifetimeMs: 0 } as const;
+  state.restore(metadata.snapshot());
+  state.apply({ kind: "set-user", user: "shop" });
+  state.apply({ ...token, id: "token", hash: "hash" });
+  state.apply({ ...token, id: "key", hash: "", secret: "hunter2" });
+  const own = { ...surveyOf(1, { terms: [1] }), metadata: state.snapshot().toString() };
+  const outcome = (survey: Survey) => {
+    const { tokens } = planRecovery([survey], NODES.slice(1)).after.sections.access.users.find("shop");
+    return { hasSecret: encodeSurvey(survey).includes("hunter2"), kept: tokens.map(({ id }) => id) };
+  };
+  assert.deepEqual(outcome(own), { hasSecret: true, kept: ["token", "key"] });
+  assert.deepEqual(outcome(sharedSurvey(own)), { hasSecret: false, kept: ["token"] });
 });
 
 test("every broker must be either surveyed or lost", () => {

@@ -13,6 +13,7 @@ import { drawFrom, mutate } from "./mutator.js";
 import { requestTargets } from "./request-targets.js";
 import { schemaTargets } from "./schema-targets.js";
 import { seeds } from "./seeds.js";
+import { signatureTargets } from "./signature-targets.js";
 import { attempt, type Target } from "./target.js";
 import { testingTargets } from "./testing-targets.js";
 import { wireTargets } from "./wire-targets.js";
@@ -37,6 +38,7 @@ for (const target of [
   ...logTargets,
   ...backupTargets,
   ...requestTargets,
+  ...signatureTargets,
   ...schemaTargets,
   ...filterTargets,
   ...testingTargets,

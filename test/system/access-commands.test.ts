@@ -82,6 +82,15 @@ describe("the commands for access", () => {
     assert.deepEqual(await json("user list --prefix bot"), []);
   });
 
+  test("an access key is shown once, listed and revoked", async () => {
+    await admin.security.createUser("rocket");
+    const [, id, secret = ""] = /^(\w{16}) (\w{64})\n$/.exec((await quire("token create --user rocket --access-key")).stdout) ?? assert.fail();
+    assert.match((await quire("token list --user rocket")).stdout, new RegExp(`${id} +access key`));
+    assert.ok(!JSON.stringify([await json("token list"), await json("user list")]).includes(secret));
+    await quire(`token delete ${id}`);
+    assert.deepEqual(await json("token list --user rocket"), []);
+  });
+
   test("the workers of a benchmark log in like the command", async () => {
     const { totals, options } = (await json("bench end-to-end --partitions 1 --rate 100 --duration 200ms --warm-up 0ms --tls")) as Record<string, object>;
     assert.equal(Reflect.get(totals ?? {}, "missing"), 0);

@@ -156,6 +156,7 @@ test("credentials survive a restart and work on a broker without a controller, a
   await ask(1, "SetUser", { name: "lasting", password: "hunter2 before" });
   await ask(2, "SetUser", { name: "lasting", password: "hunter2 after", keepOldPasswordMs: 3_600_000 });
   const { secret } = await ask(3, "CreateToken", { user: "lasting" });
+  const accessKeys = await Promise.all([1, 2, 3].map((nodeId) => ask(nodeId, "CreateToken", { user: "lasting", accessKey: true })));
   const credentials = [basic("lasting:hunter2 before"), basic("lasting:hunter2 after"), bearer(secret)];
   await cluster.broker(1).stop();
   const firstLog = cluster.logOf(1);
@@ -179,5 +180,10 @@ test("credentials survive a restart and work on a broker without a controller, a
   const isWritten = (text: string): boolean => contents.some((bytes) => bytes.includes(text));
   const secrets = ["hunter2", secret.slice(-64), ...credentials.map(({ authorization = "" }) => authorization.slice("Basic ".length))];
   assert.deepEqual(secrets.filter(isWritten), []);
+  const reports = contents.filter((bytes) => bytes === logs || bytes.includes('"event":'));
+  assert.ok(
+    accessKeys.every((each) => isWritten(each.secret) && !reports.some((bytes) => bytes.includes(each.secret))),
+    "only the metadata has access keys",
+  );
   assert.ok(isWritten("SCRAM-SHA-512$") && isWritten('"login-refused"'), "the search covers the metadata and the audit log");
 });

@@ -19,5 +19,6 @@ export const doctorSurveyCommand = command({
       throw new QuireError("INVALID_FIELD", `cannot write the survey: ${message}; name a file that this user may write`);
     });
     print(paragraph(`Wrote ${args.file}. Keep this broker stopped. Copy the file to all other survivors, and name it in quire doctor recover --surveys.`));
+    print(paragraph("A survey leaves out the access keys of RocketMQ clients. If you use any, create new ones after the recovery."));
   },
 });

@@ -7,7 +7,7 @@ import { print, printJson } from "../output/print.js";
 
 export const tokenDeleteCommand = command({
   usage: "token delete <id>",
-  summary: "Revoke an API token, and end the streams that it has opened",
+  summary: "Revoke an API token or access key, and end the streams that it has opened",
   positionals: { id: { type: "string", demandOption: true, describe: "Id of the token, as quire token list shows it" } },
   options: {
     user: { type: "string", requiresArg: true, describe: "The user of the token. Default: the user that quire token list shows for it" },

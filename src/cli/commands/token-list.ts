@@ -8,7 +8,7 @@ import { print, printJson, table } from "../output/print.js";
 
 export const tokenListCommand = command({
   usage: "token list",
-  summary: "List API tokens, without their secrets",
+  summary: "List API tokens and access keys, without their secrets",
   options: { user: { type: "string", requiresArg: true, describe: "Only the tokens of this user" }, ...jsonOption, ...connectionOptions },
   examples: [["$0 token list --user billing", "with the ids that quire token delete takes"]],
   async run(args) {
@@ -21,7 +21,14 @@ export const tokenListCommand = command({
     if (args.json) return printJson(tokens);
     if (tokens.length === 0) return print(`No tokens. To create one: quire token create --user ${args.user ?? "NAME"}`);
     const expiry = (ms: number | undefined): string => (ms === undefined ? "never" : `${formatTime(ms)}${ms <= systemClock.wallMs() ? ", expired" : ""}`);
-    const rows = tokens.map(({ user, id, createdMs, expiresMs, description }) => [user, id, formatTime(createdMs), expiry(expiresMs), description]);
-    print(table(["USER", "ID", "CREATED", "EXPIRES", "DESCRIPTION"], rows));
+    const rows = tokens.map(({ user, id, createdMs, expiresMs, description, accessKey }) => [
+      user,
+      id,
+      accessKey ? "access key" : "API token",
+      formatTime(createdMs),
+      expiry(expiresMs),
+      description,
+    ]);
+    print(table(["USER", "ID", "KIND", "CREATED", "EXPIRES", "DESCRIPTION"], rows));
   },
 });

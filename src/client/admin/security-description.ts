@@ -28,19 +28,22 @@ export interface TokenDescription {
   readonly createdMs: number;
   /** Undefined if the token is valid until it is revoked. */
   readonly expiresMs: number | undefined;
+  /** True for an access key of RocketMQ clients, and otherwise absent. */
+  readonly accessKey?: boolean;
 }
 
 export interface CreatedToken extends TokenDescription {
-  /** The value for the option `token` of `connect`. The cluster cannot show it again. It is not enumerable, so logs and JSON leave it out. */
+  /** The value for the option `token` of `connect`, or the secret of an access key. It is shown only once, and not enumerable, so logs and JSON omit it. */
   readonly secret: string;
 }
 
 /** @internal */
-export const tokenDescription = ({ id, description, createdMs, expiresMs }: TokenDescription): TokenDescription => ({
+export const tokenDescription = ({ id, description, createdMs, expiresMs, accessKey }: TokenDescription): TokenDescription => ({
   id,
   description,
   createdMs,
   expiresMs: expiresMs || undefined,
+  ...(accessKey && { accessKey }),
 });
 
 /** @internal */

@@ -1,5 +1,6 @@
 import type { AccessRule, CredentialKind, Quota } from "../../base/access/access.js";
 import { QuireError, type Reason } from "../../base/errors.js";
+import { accessKeysNotEnabled } from "../../base/refusals.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { securityService } from "../../wire/services.js";
@@ -30,6 +31,8 @@ export interface CreateTokenOptions extends CallLimits {
   readonly description?: string;
   /** The time in milliseconds for which the token is valid. Default: until it is deleted. */
   readonly lifetimeMs?: number;
+  /** Creates an access key, which only RocketMQ clients can use. They take its `id` and its `secret`. Needs feature level 9. */
+  readonly accessKey?: boolean;
 }
 
 /** An access rule. `deny` is false by default, and a rule for the cluster needs no `name`. */
@@ -100,11 +103,17 @@ export class Security {
 
   /** Creates an API token, which has the rights of its user. Users may create their own tokens. @throws QuireError USER_NOT_FOUND, ENCRYPTION_REQUIRED */
   async createToken(options: CreateTokenOptions = {}): Promise<CreatedToken> {
-    checkNames("createToken", options, ["user", "description", "lifetimeMs", ...LIMIT_NAMES]);
+    checkNames("createToken", options, ["user", "description", "lifetimeMs", "accessKey", ...LIMIT_NAMES]);
     if (!this.#options.maySendSecrets) throw plaintextError("the token");
-    const { user, description } = options;
+    const { user = "", description, accessKey = false } = options;
+    if (typeof accessKey !== "boolean") refuse("accessKey", "accessKey must be true or false, because the cluster generates the key");
     const lifetimeMs = options.lifetimeMs === undefined ? 0 : checkNumber("lifetimeMs", options.lifetimeMs, { ...WHOLE, min: 1 });
-    const { token, secret } = await this.#calls.call(securityService.CreateToken, { user, description, lifetimeMs }, this.#limits(options));
+    const { token, secret } = await this.#calls.call(securityService.CreateToken, { user, description, lifetimeMs, accessKey }, this.#limits(options));
+    if (accessKey && !present(token).accessKey) {
+      // An older broker has ignored the field, and created an API token.
+      await this.deleteToken(present(token).id, { user, ...this.#limits(options) });
+      throw accessKeysNotEnabled("a broker runs a release without them");
+    }
     return Object.defineProperty(tokenDescription(present(token)), "secret", { value: secret }) as CreatedToken;
   }
 

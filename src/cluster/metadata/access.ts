@@ -20,6 +20,14 @@ interface SavedAccess {
   readonly access?: { readonly version: number; readonly users: StoredUser[]; readonly rules: AccessRule[]; readonly quotas: Quota[] };
 }
 
+/** Removes the access keys from a snapshot of the metadata, so that nothing in it can be used to log in. */
+export function withoutAccessKeys(snapshot: string): string {
+  const saved: SavedAccess = JSON.parse(snapshot);
+  if (saved.access === undefined) return snapshot;
+  const users = saved.access.users.map((user) => ({ ...user, tokens: user.tokens.filter(({ secret }) => secret === undefined) }));
+  return JSON.stringify({ ...saved, access: { ...saved.access, users } });
+}
+
 /** The commands exist from feature level 5 on, where every command has a time. */
 type Dated = Pick<ApplyContext, "acceptedTimeMs">;
 

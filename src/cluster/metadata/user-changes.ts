@@ -65,10 +65,13 @@ function withVerifiers(before: Passwords, changes: NonNullable<SetUser["verifier
 }
 
 /** Also deletes the user's expired tokens, so that they do not count towards the limit. */
-export function withToken(user: StoredUser, { id, hash, description, lifetimeMs }: CreateToken, nowMs: number): StoredUser {
+export function withToken(user: StoredUser, { id, hash, secret, description, lifetimeMs }: CreateToken, nowMs: number): StoredUser {
   const valid = user.tokens.filter(({ expiresMs }) => expiresMs === 0 || expiresMs > nowMs);
   checkAccessLimit(`user ${user.name}`, "tokens", { count: valid.length + 1, limit: accessLimits.tokensPerUser });
-  return { ...user, tokens: [...valid, { id, hash, description, createdMs: nowMs, expiresMs: lifetimeMs === 0 ? 0 : nowMs + lifetimeMs }] };
+  return {
+    ...user,
+    tokens: [...valid, { id, hash, ...(secret && { secret }), description, createdMs: nowMs, expiresMs: lifetimeMs === 0 ? 0 : nowMs + lifetimeMs }],
+  };
 }
 
 export function withoutToken(user: StoredUser, id: string): StoredUser {

@@ -17,7 +17,7 @@ import { applySteps } from "./apply-steps.js";
 import { type BrokerSteps, stepsOf } from "./broker-steps.js";
 import { type LossReport, lossReport } from "./loss-report.js";
 import { codeOf, planRecovery, type RecoveryPlan } from "./plan-recovery.js";
-import { decodeSurvey, encodeSurvey, isSameDisk, type Survey, surveyOf } from "./survey.js";
+import { decodeSurvey, encodeSurvey, isSameDisk, type Survey, sharedSurvey, surveyOf } from "./survey.js";
 
 export interface RecoveryRequest {
   readonly config: Config;
@@ -38,7 +38,7 @@ export type RecoveryOutcome =
 export async function makeSurvey(config: Config, isDeep: boolean): Promise<Buffer> {
   const found = await readFolder(config, isDeep);
   if ("command" in found) throw interrupted(found);
-  return encodeSurvey(found);
+  return encodeSurvey(sharedSurvey(found));
 }
 
 export async function recover(request: RecoveryRequest): Promise<RecoveryOutcome> {
@@ -89,6 +89,8 @@ async function readFolder(config: Config, isDeep: boolean): Promise<Survey | Bro
 }
 
 async function allSurveys(own: Survey, paths: readonly string[]): Promise<Survey[]> {
+  // A sole survivor keeps its access keys. Several survivors must plan with the same surveys.
+  if (paths.length === 0) return [own];
   const surveys: Survey[] = [];
   for (const path of paths) {
     const bytes = await readFile(path).catch(({ message }: Error) => {
@@ -103,7 +105,7 @@ async function allSurveys(own: Survey, paths: readonly string[]): Promise<Survey
     }
     surveys.push(survey);
   }
-  return surveys.some(({ broker }) => broker.nodeId === own.broker.nodeId) ? surveys : [own, ...surveys];
+  return surveys.some(({ broker }) => broker.nodeId === own.broker.nodeId) ? surveys : [sharedSurvey(own), ...surveys];
 }
 
 /** A broker of the former cluster that answers is not lost, or is a survivor whose survey is becoming outdated. */

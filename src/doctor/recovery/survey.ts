@@ -1,7 +1,9 @@
 /** What one stopped broker has on its disk. Survivors exchange their surveys as files, and each computes the same plan from them. */
+
 import { QuireError } from "../../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaId } from "../../base/ids.js";
 import type { FoundingRecord } from "../../cluster/formation/cluster-membership.js";
+import { withoutAccessKeys } from "../../cluster/metadata/access.js";
 import type { BrokerInfo } from "../../cluster/view.js";
 import type { Config } from "../../config/settings.js";
 import { decodeCheckedJson, encodeCheckedJson } from "../../storage/checked-json.js";
@@ -31,6 +33,9 @@ export function surveyOf({ membership, metadata, copies }: FolderContents, confi
   const kept = copies.filter(({ replicaSetId, log }) => log !== undefined || replicaSetId === METADATA_REPLICA_SET || !metadata.isDeleted(replicaSetId));
   return { broker, metadataReplicaId, founding, metadata: metadata.snapshot().toString(), copies: kept };
 }
+
+/** Returns the survey for other survivors. People copy its file between machines and leave it there, so it has no secrets. */
+export const sharedSurvey = (survey: Survey): Survey => ({ ...survey, metadata: withoutAccessKeys(survey.metadata) });
 
 export const encodeSurvey = (survey: Survey): Buffer => encodeCheckedJson({ format: FORMAT, ...survey });
 

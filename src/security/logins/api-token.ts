@@ -11,6 +11,9 @@ export function newToken(): { readonly id: string; readonly secret: string; read
   return { id, secret, hash: hashOfToken(secret) };
 }
 
+/** An access key is a token that signs calls, and is never sent. The result has the fields of its `StoredToken`. */
+export const newAccessKey = (): ReturnType<typeof newToken> => ({ id: secretBytes(8).toString("hex"), secret: secretBytes(32).toString("hex"), hash: "" });
+
 export const isTokenId = (id: string): boolean => /^[0-9a-f]{16}$/.test(id);
 
 /** Returns undefined if the text has not the form of a token. */

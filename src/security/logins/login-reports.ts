@@ -55,6 +55,7 @@ export class LoginReports {
   #userOf(credentials: Credentials): string | undefined {
     const { access } = this.#options;
     if (credentials.kind === "certificate") return credentials.user;
+    if ("signedMs" in credentials) return access.userOfToken(credentials.id)?.name;
     return (credentials.kind === "password" ? access.user(credentials.user) : access.userOfToken(idOfToken(credentials.secret) ?? ""))?.name;
   }
 }

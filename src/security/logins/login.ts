@@ -17,6 +17,16 @@ export interface ScramCredentials {
   proves(verifier: string): boolean;
 }
 
+/** Shows that the client knows the secret of an access key, without containing it. */
+export interface SignedCredentials {
+  readonly kind: "token";
+  /** Unchecked, and never logged, because it may be the secret in the wrong field. */
+  readonly id: string;
+  /** The time that the client has signed. It may be local time. */
+  readonly signedMs: number;
+  isSignedWith(secret: string): boolean;
+}
+
 /** A client certificate that TLS has verified. */
 export interface CertificateCredentials {
   readonly kind: "certificate";
@@ -27,7 +37,12 @@ export interface CertificateCredentials {
 }
 
 /** What a client presents, in any protocol. */
-export type Credentials = PasswordCredentials | ScramCredentials | CertificateCredentials | { readonly kind: "token" | "jwt"; readonly secret: string };
+export type Credentials =
+  | PasswordCredentials
+  | ScramCredentials
+  | SignedCredentials
+  | CertificateCredentials
+  | { readonly kind: "token" | "jwt"; readonly secret: string };
 
 /** Credentials that were accepted. */
 export interface Login {

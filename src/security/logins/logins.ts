@@ -17,7 +17,7 @@ import { PasswordLogins } from "./password-logins.js";
 import { verifiersFor } from "./password-verifiers.js";
 import type { ScramParameters } from "./scram.js";
 import { sourceOf } from "./source-of.js";
-import { certificateLogin, type Identities, passwordKey, tokenLogin } from "./stored-logins.js";
+import { accessKeyLogin, certificateLogin, type Identities, passwordKey, tokenLogin } from "./stored-logins.js";
 
 export interface LoginsOptions {
   readonly view: Pick<ClusterView, "self" | "ready" | "access" | "featureLevel">;
@@ -66,7 +66,7 @@ export class Logins {
   }
 
   /**
-   * Returns the login, without a promise if the credentials are valid and need neither PBKDF2 nor the check of a signature.
+   * Returns the login, without a promise if the credentials are valid and need neither PBKDF2 nor the check of a JWT's signature.
    * @throws QuireError CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED, NOT_READY, THROTTLED
    */
   logIn(credentials: Credentials, connection: LoginConnection, signal: AbortSignal): Login | Promise<Login> {
@@ -114,7 +114,7 @@ export class Logins {
         // Below this level, no rule can lock a device out.
         return this.#options.view.featureLevel < MQTT_LEVEL ? undefined : new DeviceLogin(this.#identities, credentials, credentials.role);
       case "token":
-        return tokenLogin(this.#identities, credentials.secret);
+        return "signedMs" in credentials ? accessKeyLogin(this.#identities, credentials) : tokenLogin(this.#identities, credentials.secret);
       case "jwt":
         return this.#jwts?.cached(credentials.secret);
       default:
@@ -200,6 +200,8 @@ const isUncheckedJwt = ({ kind }: Credentials, thrown: unknown): boolean => kind
 
 function unknownCredentials(credentials: Credentials): QuireError {
   if (credentials.kind === "password") return credentialsRefused("the user or the password is wrong");
+  if ("signedMs" in credentials)
+    return credentialsRefused('the access key or its secret is wrong, or was revoked; "quire token create --access-key" creates one');
   if (credentials.kind !== "certificate") return credentialsRefused("the API token is wrong or was revoked");
   if (credentials.role !== undefined)
     return credentialsRefused(`devices need feature level ${MQTT_LEVEL}; upgrade all brokers, then run: quire cluster upgrade`);

@@ -3,10 +3,17 @@
  * again does not inherit it.
  */
 import { JWT_PREFIX } from "../../base/access/access-names.js";
-import type { IdentityView, StoredPassword } from "../../cluster/access-info.js";
+import type { IdentityView, StoredPassword, StoredToken } from "../../cluster/access-info.js";
 import { hashOfToken, idOfToken } from "./api-token.js";
-import { type CertificateCredentials, credentialsExpired, credentialsRefused, type Login } from "./login.js";
+import { type CertificateCredentials, credentialsExpired, credentialsRefused, type Login, type SignedCredentials } from "./login.js";
 import { isSameSecret } from "./same-secret.js";
+
+/** Most RocketMQ clients sign their local time and mark it as UTC. Time zones reach from UTC−12 to UTC+14, and a clock may be 15 minutes off. */
+const SIGNED_BEHIND_MS_MAX = (12 * 60 + 15) * 60_000;
+const SIGNED_AHEAD_MS_MAX = (14 * 60 + 15) * 60_000;
+
+const API_TOKEN = { noun: "API token", command: "quire token create" };
+const ACCESS_KEY = { noun: "access key", command: "quire token create --access-key" };
 
 export interface Identities {
   readonly access: IdentityView;
@@ -39,14 +46,29 @@ export function passwordLogin(identities: Identities, user: string, isPresented:
   };
 }
 
-export function tokenLogin({ access, nowMs }: Identities, secret: string): Login | undefined {
+export function tokenLogin(identities: Identities, secret: string): Login | undefined {
   const tokenId = idOfToken(secret);
   if (tokenId === undefined) return undefined;
   const hash = hashOfToken(secret);
+  return storedTokenLogin(identities, tokenId, (token) => isSameSecret(token.hash, hash));
+}
+
+/** The signed time counts only at the start of a call, so a stream outlives its signature. */
+export function accessKeyLogin(identities: Identities, { id, signedMs, isSignedWith }: SignedCredentials): Login | undefined {
+  const login = storedTokenLogin(identities, id, ({ secret }) => secret !== undefined && isSignedWith(secret));
+  const nowMs = identities.nowMs();
+  if (login === undefined || (signedMs >= nowMs - SIGNED_BEHIND_MS_MAX && signedMs <= nowMs + SIGNED_AHEAD_MS_MAX)) return login;
+  const [signed, now] = [signedMs, nowMs].map((ms) => new Date(ms).toISOString());
+  const message = `the call was signed at ${signed}, which is further from the cluster's time ${now} than any time zone; correct the client's clock`;
+  return { ...login, refusal: () => credentialsRefused(message) };
+}
+
+function storedTokenLogin({ access, nowMs }: Identities, tokenId: string, isPresented: (token: StoredToken) => boolean): Login | undefined {
   const user = access.userOfToken(tokenId);
   const token = user?.tokens.find(({ id }) => id === tokenId);
-  if (user === undefined || token === undefined || !isSameSecret(token.hash, hash)) return undefined;
+  if (user === undefined || token === undefined || !isPresented(token)) return undefined;
   const { expiresMs } = token;
+  const { noun, command } = token.secret === undefined ? API_TOKEN : ACCESS_KEY;
   return {
     user: user.name,
     credential: "token",
@@ -54,8 +76,8 @@ export function tokenLogin({ access, nowMs }: Identities, secret: string): Login
     ...(expiresMs > 0 && { expiresMs }),
     key: `token ${tokenId}`,
     refusal() {
-      if (expiresMs > 0 && nowMs() >= expiresMs) return credentialsExpired(`API token ${tokenId}`, expiresMs, 'create a new one with "quire token create"');
-      return access.userOfToken(tokenId) === undefined ? credentialsRefused(`API token ${tokenId} was revoked; use another one`) : undefined;
+      if (expiresMs > 0 && nowMs() >= expiresMs) return credentialsExpired(`${noun} ${tokenId}`, expiresMs, `create a new one with "${command}"`);
+      return access.userOfToken(tokenId) === undefined ? credentialsRefused(`${noun} ${tokenId} was revoked; use another one`) : undefined;
     },
   };
 }

@@ -1,10 +1,10 @@
-/** The RPCs that change users and tokens. Secrets stay on the broker that receives the call: the controller gets only verifiers and hashes. */
+/** The RPCs that change users and tokens. The controller gets only verifiers and hashes, except for an access key, whose secret every broker needs. */
 import { assert } from "../../../base/assert.js";
 import type { CallContext } from "../../../base/call-context.js";
 import { accessLimits } from "../../../base/limits.js";
 import type { SetUser } from "../../../cluster/access-info.js";
 import { changeAccess, checkUsersEnabled } from "../../../routing/access.js";
-import { newToken } from "../../../security/logins/api-token.js";
+import { newAccessKey, newToken } from "../../../security/logins/api-token.js";
 import { verifiersFor } from "../../../security/logins/password-verifiers.js";
 import type { Empty } from "../../../wire/messages/messages.js";
 import type * as messages from "../../../wire/messages/security-messages.js";
@@ -57,8 +57,8 @@ export async function createToken(edge: Edge, request: messages.CreateTokenReque
   const user = ownerOf(request, context);
   const description = descriptionField(request.description, "description");
   const lifetimeMs = integer(request.lifetimeMs, "lifetime_ms", 0, accessLimits.tokenLifetimeMs);
-  const { id, secret, hash } = newToken();
-  const change = await changeAccess(edge, { kind: "create-token", user, id, hash, description, lifetimeMs }, context);
+  const { id, secret, hash } = request.accessKey ? newAccessKey() : newToken();
+  const change = await changeAccess(edge, { kind: "create-token", user, id, hash, ...(request.accessKey && { secret }), description, lifetimeMs }, context);
   const token = change.user?.tokens.find((each) => each.id === id);
   assert(token !== undefined, "a user has the token that was just created");
   return { token, secret };
