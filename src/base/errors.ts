@@ -65,6 +65,7 @@ export const REASONS = {
   JOB_CANCELLED: row("FAILED_PRECONDITION", "never", "partition offset"),
   JOB_FAILED: row("FAILED_PRECONDITION", "never", "partition offset outcome"),
   JOB_NOT_FOUND: row("NOT_FOUND", "never", "topic group"),
+  HALF_MESSAGE_DECIDED: row("FAILED_PRECONDITION", "never", "topic transactionId outcome"),
   RESULT_NOT_KEPT: row("FAILED_PRECONDITION", "never", "topic group"),
   /** The group's committed offset is above the first one that a transaction has processed. */
   ALREADY_PROCESSED: row("FAILED_PRECONDITION", "never", "topic partition group committed"),
@@ -139,6 +140,7 @@ export const REASONS = {
   PARTITION_NOT_FOUND: row("NOT_FOUND", "never", "topic partition partitions"),
   GROUP_NOT_FOUND: row("NOT_FOUND", "never", "topic partition group memberId generation"),
   PRODUCER_NOT_FOUND: row("NOT_FOUND", "never", "producerId"),
+  HALF_MESSAGE_NOT_FOUND: row("NOT_FOUND", "never", "topic transactionId"),
   SCHEDULE_NOT_FOUND: row("NOT_FOUND", "never", "topic schedule"),
   SCHEMA_NOT_FOUND: row("NOT_FOUND", "never", "subject version"),
   BROKER_NOT_FOUND: row("NOT_FOUND", "never", "nodeId"),

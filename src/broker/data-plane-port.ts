@@ -13,6 +13,7 @@ import type { Frame } from "../storage/log.js";
 import type { LocalBackup } from "./backup/local-backup.js";
 import type { Copies } from "./copies/copies-port.js";
 import type { GroupOffsets } from "./group-offsets/group-offsets-port.js";
+import type { LocalHalfMessages } from "./half-messages/local-half-messages.js";
 import type { LocalKafkaGroups } from "./kafka-groups/local-kafka-groups.js";
 import type { RecordSelector } from "./read/record-selector.js";
 import type { ProduceAdmission } from "./write/produce-admission.js";
@@ -161,6 +162,7 @@ export interface PartitionReader {
 
 export interface DataPlane extends GroupOffsets, Copies {
   readonly backup: LocalBackup;
+  readonly halfMessages: LocalHalfMessages;
   readonly kafkaGroups: LocalKafkaGroups;
   /** Filters batches that were read once for many readers. */
   readonly selector: Pick<RecordSelector, "select">;

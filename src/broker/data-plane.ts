@@ -25,6 +25,7 @@ import type {
 import { RecordTimes } from "./formats/record-times.js";
 import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "./group-offsets/group-offsets-port.js";
 import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.js";
+import { LocalHalfMessages } from "./half-messages/local-half-messages.js";
 import { installedModules } from "./installed-modules.js";
 import { defaultKafkaGroupSettings, type KafkaGroupSettings } from "./kafka-groups/kafka-groups-port.js";
 import { LocalKafkaGroups } from "./kafka-groups/local-kafka-groups.js";
@@ -83,6 +84,7 @@ export class LocalDataPlane implements DataPlane {
   readonly queues: LocalQueues;
   readonly transactions: LocalTransactions;
   readonly backup: LocalBackup;
+  readonly halfMessages: LocalHalfMessages;
   readonly kafkaGroups: LocalKafkaGroups;
   readonly retained: LocalRetained;
   readonly traffic = new TrafficCounters();
@@ -138,6 +140,7 @@ export class LocalDataPlane implements DataPlane {
     this.#fetch = { ...shared, ...caches, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
     this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
     this.#writeCopy = { ...this.#produce, view, queues: this.queues };
+    this.halfMessages = new LocalHalfMessages({ ...options, ...shared, checkRoom: (at, bytes, replica) => checkRoom(this.#produce, at, bytes, replica) });
     this.backup = new LocalBackup({ ...this.#fetch, records: options.records, view, groups, queues: this.queues });
     const uncounted = { ...this.#fetch, reads: new ReadMetrics({ ...options, metrics: noOpMetrics }) };
     this.retained = {
@@ -240,6 +243,7 @@ export class LocalDataPlane implements DataPlane {
     this.queues.close(why);
     this.transactions.close();
     this.kafkaGroups.close();
+    this.halfMessages.stop();
     this.#watch.close();
     this.pace.close();
     this.#groupOffsets.close();

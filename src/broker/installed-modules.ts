@@ -1,6 +1,7 @@
 import { compactionModules } from "./compaction/compaction-module.js";
 import { copiesModule } from "./copies/state/copies-module.js";
 import { groupOffsetsModule } from "./group-offsets/group-offsets-module.js";
+import { halfMessagesModule } from "./half-messages/half-messages-module.js";
 import { kafkaGroupsModule } from "./kafka-groups/kafka-groups-module.js";
 import { retainedModule } from "./mqtt/retained/retained-module.js";
 import { mqttSessionsModule } from "./mqtt/sessions/mqtt-sessions-module.js";
@@ -21,5 +22,6 @@ export const installedModules: readonly PartitionModule[] = [
   copiesModule,
   retainedModule,
   flowsModule,
+  halfMessagesModule,
   ...compactionModules,
 ];

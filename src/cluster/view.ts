@@ -98,6 +98,8 @@ export interface TopicInfo extends TopicSpec {
   /** Unique. Unlike the name, the id is not used again after the topic is deleted. */
   readonly topicId: string;
   readonly createdMs: number;
+  /** The number of partitions before the first ones were added at feature level 9 or higher; absent until then. Half messages use only these. */
+  readonly originalPartitions?: number;
   /** Rises with every change to the topic. */
   readonly version: number;
   readonly assignments: readonly PartitionInfo[];

@@ -10,6 +10,7 @@ import { grpcWorkChannels } from "../protocols/grpc/relay/grpc-work-channel.js";
 import { ProduceRelay } from "../protocols/grpc/relay/produce-relay.js";
 import { SubscribeRelay } from "../protocols/grpc/relay/subscribe-relay.js";
 import type { ReplicaManager } from "../replica/replica-ports.js";
+import { askProducers } from "../routing/half-messages/ask-producers.js";
 import { createRouting, type Routing } from "../routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { ControlPlane } from "./create-control-plane.js";
@@ -33,7 +34,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
   const { view, controlPlane, dataPlane, coordinator } = parts;
   const { clock, random } = ports;
   const calls = new ForwardedCalls(peerClient, view, metrics);
-  return createRouting(
+  const routing = createRouting(
     {
       view,
       admin: controlPlane.controller,
@@ -76,4 +77,6 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
       },
     },
   );
+  dataPlane.halfMessages.ask = (at, messages) => askProducers(routing, at, messages);
+  return routing;
 }

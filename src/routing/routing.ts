@@ -14,6 +14,7 @@ import { AccessCatchUp } from "./access-catch-up.js";
 import { type AmqpRouting, createAmqpRouting } from "./amqp/amqp-routing.js";
 import type { RelayOptions } from "./amqp/temporary/temporary-parts.js";
 import { Forwarder } from "./forwarder.js";
+import { LiveProducers } from "./half-messages/live-producers.js";
 import type { MqttBroker } from "./mqtt/mqtt-broker.js";
 import { MqttRouting } from "./mqtt/mqtt-routing.js";
 import type { OperationsAdmin } from "./operations/operations-admin.js";
@@ -58,6 +59,7 @@ export interface Routing extends LocalBroker {
   readonly mqtt: MqttRouting;
   readonly mqttBroker: MqttBroker;
   readonly forwarder: Forwarder;
+  readonly liveProducers: LiveProducers;
   readonly feeds: Feeds;
   readonly topicLookup: TopicLookup;
   readonly accessCatchUp: AccessCatchUp;
@@ -110,6 +112,7 @@ export function createRouting(
     random,
     administrators: broker.administrators ?? [],
     brokerMetrics: broker.brokerMetrics ?? noOpMetrics,
+    liveProducers: new LiveProducers(),
     feeds: new Feeds({ view, dataPlane, clock, random, remoteReads }),
     topicLookup,
     accessCatchUp: new AccessCatchUp({ view, clock, accessAdmin, forwarder }),

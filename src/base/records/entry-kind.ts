@@ -37,5 +37,7 @@ export const EntryKind = {
   mqttSteps: 18,
   /** Changes to the retained MQTT messages of a partition. From feature level 9 on. */
   retainedMessages: 19,
+  /** Changes to the half messages of a partition. From feature level 9 on. */
+  halfSteps: 20,
 } as const;
 export type EntryKindCode = (typeof EntryKind)[keyof typeof EntryKind];

@@ -2,7 +2,7 @@
  * The record index of a batch: the options of its records for queue groups, as the leader has resolved them. Replicas apply it without reading the body.
  *
  * Format (`bytes.ts`): the version 1, the id of a schedule or 0, the time of its occurrence if there is an id, then the jobs until the end. A job has its
- * position, the priority and flags as one number, and the fields that the flags name. The number 2 is taken by `broker/formats/merged-index.ts`.
+ * position, the priority and flags as one number, and the fields that the flags name. `merged-index.ts` and `half-index.ts` take the numbers 2 and 3.
  */
 
 import { QuireError } from "../../base/errors.js";

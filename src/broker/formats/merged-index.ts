@@ -9,6 +9,7 @@ import { readInt64, writeInt64 } from "../../base/algorithms/int64.js";
 import type { Frame } from "../../base/records/frame.js";
 import type { RecordBatchHeader, RecordIndex } from "../../base/records/record-batch.js";
 import { corruptEntry } from "./corrupt-entry.js";
+import { commitsHalfMessage } from "./half-index.js";
 
 export type BatchPart = Pick<RecordBatchHeader, "producerId" | "producerEpoch" | "baseSequence" | "recordCount">;
 
@@ -17,8 +18,9 @@ const PART_BYTES = 20;
 
 export const isMerged = ({ recordIndex }: Pick<Frame, "recordIndex">): boolean => recordIndex !== undefined && recordIndex.bytes[0] === MERGED;
 
-/** Returns the record index of a frame if it has the options of jobs. A merged batch has none. */
-export const jobIndexOf = (frame: Pick<Frame, "recordIndex">): Buffer | undefined => (isMerged(frame) ? undefined : frame.recordIndex?.bytes);
+/** Returns the record index of a frame if it has the options of jobs. Merged batches and committed half messages have none. */
+export const jobIndexOf = (frame: Pick<Frame, "recordIndex">): Buffer | undefined =>
+  isMerged(frame) || commitsHalfMessage(frame) ? undefined : frame.recordIndex?.bytes;
 
 export function encodeMergedIndex(parts: readonly BatchPart[]): RecordIndex {
   const bytes = Buffer.allocUnsafe(1 + parts.length * PART_BYTES);

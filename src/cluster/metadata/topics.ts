@@ -1,5 +1,6 @@
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
+import { ROCKETMQ_LEVEL } from "../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { topicNotFound } from "../../base/refusals.js";
@@ -156,7 +157,17 @@ export class Topics implements MetadataSection {
     });
     const assignments = [...existing, ...added];
     const settings = { ...topic.settings, ...command.settings };
-    const updated: StoredTopic = { ...topic, replicas, ...quorums, settings, assignments, partitions: assignments.length, version: topic.version + 1 };
+    const grown = added.length > 0 && sections.featureLevel.level >= ROCKETMQ_LEVEL && { originalPartitions: topic.originalPartitions ?? topic.partitions };
+    const updated: StoredTopic = {
+      ...topic,
+      ...grown,
+      replicas,
+      ...quorums,
+      settings,
+      assignments,
+      partitions: assignments.length,
+      version: topic.version + 1,
+    };
     this.#set(updated);
     return { result: updated, change: changeOf(updated) };
   }

@@ -1,10 +1,12 @@
 /** Brings requests about transactions to the broker in charge. Between brokers, they travel as JSON. */
+
 import { unreachable } from "../../base/assert.js";
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
 import { leaderUnknown } from "../../base/refusals.js";
 import type { AskLeaders, RequestKind, TransactionAnswer, TransactionReport, TransactionRequest } from "../../broker/transactions/transactions-port.js";
+import { answerHalfRequest, type HalfAnswer, type HalfRequest } from "../half-messages/half-requests.js";
 import { createInternalTopic } from "../internal-topics.js";
 import { answerKafkaGroupPeer, type KafkaGroupRequest } from "../kafka-groups/group-requests.js";
 import { fromOutcome, type Outcome, toOutcome, toRefusal } from "../peer-outcome.js";
@@ -21,6 +23,8 @@ export type TransactionPeerRequest =
   | { readonly kind: "create-mqtt-coordinators" }
   /** For the leader of these partitions. Requires feature level 7. The answer has an `Outcome` for each. */
   | { readonly kind: "kafka-groups"; readonly requests: readonly KafkaGroupRequest[] }
+  /** Requires feature level 9. */
+  | { readonly kind: "half-messages"; readonly request: HalfRequest }
   /** For any broker, about the partitions that it leads. */
   | { readonly kind: "report" };
 
@@ -33,7 +37,7 @@ const REQUESTS_PER_CALL = 250;
 const OWN_CALL_MS = 1_000;
 
 /** Answers a request of another broker. */
-export async function answerTransactionPeer(routing: Routing, request: TransactionPeerRequest): Promise<readonly Outcome[] | TransactionReport | null> {
+export async function answerTransactionPeer(routing: Routing, request: TransactionPeerRequest): Promise<readonly Outcome[] | TransactionReport | HalfAnswer> {
   switch (request.kind) {
     case "partitions":
       return await answerEach(routing, request.requests);
@@ -43,6 +47,8 @@ export async function answerTransactionPeer(routing: Routing, request: Transacti
       return await createInternalTopic(routing, request.kind);
     case "kafka-groups":
       return await answerKafkaGroupPeer(routing, request.requests);
+    case "half-messages":
+      return await answerHalfRequest(routing, request.request);
     case "report":
       return routing.transactions.report();
     default:

@@ -7,6 +7,7 @@ import type { PartitionRequest } from "../../../broker/queues/queues-port.js";
 import type { TransactionRequest } from "../../../broker/transactions/transactions-port.js";
 import type { AccessCommand } from "../../../cluster/access-info.js";
 import type { QueueCommand } from "../../../cluster/queue-info.js";
+import type { HalfRequest } from "../../../routing/half-messages/half-requests.js";
 import type { KafkaGroupRequest } from "../../../routing/kafka-groups/group-requests.js";
 import type { PeerRequest } from "../../../routing/queues/peer-requests.js";
 import type { TransactionPeerRequest } from "../../../routing/transactions/peer-requests.js";
@@ -79,6 +80,8 @@ export function toAskTransactions(request: TransactionPeerRequest, lookup: Looku
   switch (request.kind) {
     case "partitions":
       return request.requests.flatMap((each) => toAskLeader(each, lookup));
+    case "half-messages":
+      return toAskHalfMessages(request.request);
     case "kafka-groups":
       return request.requests.flatMap(toAskKafkaGroups);
     case "report":
@@ -90,6 +93,12 @@ export function toAskTransactions(request: TransactionPeerRequest, lookup: Looku
     default:
       return unreachable(request);
   }
+}
+
+function toAskHalfMessages(request: HalfRequest): Permission[] {
+  if (request.kind === "producers" || request.kind === "check") return BROKERS_ONLY;
+  if (request.kind === "list") return [onTopic("read", request.topic)];
+  return [onTopic(request.kind === "decide" && request.user === undefined ? "alter" : "write", request.topic)];
 }
 
 function toAskKafkaGroups(request: KafkaGroupRequest): Permission[] {
