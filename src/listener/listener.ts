@@ -11,6 +11,8 @@ import type { ByteSocket } from "./socket-port.js";
 
 /** Call `start` and `stop` once each. */
 export interface Listener {
+  /** The number of open connections. Needed only if `Sockets` does not accept them. */
+  readonly connections?: number;
   /** @throws QuireError INVALID_SETTING if the address is not available */
   start(): Promise<void>;
   /** Refuses new connections, ends the waits of requests, and closes each connection after its responses, or after `graceMs`. */

@@ -6,7 +6,8 @@ import type { ClusterView } from "../cluster/view.js";
 import type { PortTls } from "../tls/tls-gate.js";
 import type { ClientSession } from "./client-session.js";
 import { closeReports, type ReportClose, withArticle } from "./close-reports.js";
-import { ConnectionRefusal } from "./connection-refusal.js";
+import { clusterRefusal } from "./cluster-refusal.js";
+import type { ConnectionRefusal } from "./connection-refusal.js";
 import type { ListenerPort, OpenSession, ProtocolConnection, SocketListener, SocketProtocol, Sockets } from "./listener.js";
 import { fleetLimits, type ListenerLimits, listenerLimits } from "./listener-limits.js";
 import { OpenConnections } from "./open-connections.js";
@@ -153,13 +154,7 @@ class PortListener implements SocketListener {
   }
 
   #refusal(): ConnectionRefusal | undefined {
-    const { ready, featureLevel } = this.#options.view;
-    const { title, featureLevel: needed } = this.#port;
-    // An answer from old metadata would tell a client that its topics do not exist.
-    if (!ready) return new ConnectionRefusal("not_ready", "the broker is catching up with the cluster metadata");
-    if (featureLevel >= needed) return this.#open.refusal();
-    const remedy = "upgrade all brokers, then run: quire cluster upgrade";
-    return new ConnectionRefusal("feature_level", `${title} clients need feature level ${needed}, and the cluster has level ${featureLevel}; ${remedy}`);
+    return clusterRefusal(this.#options.view, this.#port) ?? this.#open.refusal();
   }
 
   #forget(connection: ProtocolConnection, why: QuireError): void {

@@ -3,6 +3,7 @@ import type { Config } from "../config/settings.js";
 import { CertificateFiles } from "../tls/certificate-files.js";
 import type { CertificateExpiry } from "../tls/check-material.js";
 import { limitFailureLog } from "../tls/failure-log.js";
+import { selfSignedSource } from "../tls/self-signed-source.js";
 import type { PortTls } from "../tls/tls-gate.js";
 import { dialWith } from "../wire/channel/grpc-channel.js";
 import { STRANGER_CONNECTIONS_MAX, strangerLimits } from "../wire/server/stranger-limits.js";
@@ -17,6 +18,8 @@ export interface BrokerTransport {
   /** Whether `dial` compares the certificate of the other broker with the expected node id. */
   readonly verifiesNodes: boolean;
   readonly createClientServer: CreateServer;
+  /** For another protocol over gRPC. Its port accepts TLS even without `tls.certFile`, because some clients use TLS by default and trust any certificate. */
+  listenerServer(protocol: string): CreateServer;
   readonly createPeerServer: CreateServer;
   /** How a further port for clients uses TLS. Absent without a certificate. */
   readonly clientTls?: PortTls;
@@ -40,17 +43,24 @@ export async function openBrokerTransport({ config, ports, logger: parent, metri
     (options) =>
       ports.createServer(options, security);
   const strangers = { clock, limits: { ...strangerLimits, ...(config.auth.mode === "required" && { connections: STRANGER_CONNECTIONS_MAX }) } };
-  const closed = (reason: string): void => metrics.counter("quire_connections_closed_total", { protocol: "grpc", reason }).add();
-  if (config.tls.certFile === "") {
-    const createClientServer = serverWith(config.auth.mode === "off" ? { closed } : { strangers, closed });
-    return { dial, verifiesNodes: false, createClientServer, createPeerServer: ports.createServer, certificateExpiries: () => [], close() {} };
-  }
+  const closedOf =
+    (protocol: string) =>
+    (reason: string): void =>
+      metrics.counter("quire_connections_closed_total", { protocol, reason }).add();
+  const closed = closedOf("grpc");
   const logger = parent.child({ part: "tls" });
+  const ofClient = limitFailureLog(clock, (fields) => logger.info(fields, "refused a connection on the port for clients"));
+  if (config.tls.certFile === "") {
+    const guarded = config.auth.mode === "off" ? {} : { strangers };
+    const createClientServer = serverWith({ ...guarded, closed });
+    const tls: PortTls = { source: selfSignedSource(), clock, acceptsPlaintext: true, audience: "clients", onFailure: ofClient };
+    const listenerServer = (protocol: string): CreateServer => serverWith({ ...guarded, tls, isSelfSigned: true, closed: closedOf(protocol) });
+    return { dial, verifiesNodes: false, createClientServer, listenerServer, createPeerServer: ports.createServer, certificateExpiries: () => [], close() {} };
+  }
   const source = await CertificateFiles.open({ files: config.tls, nodeId: config.nodeId, clock, logger });
   metrics.gauge("quire_certificate_expiry_timestamp_seconds", (report) => {
     for (const { kind, expiresMs } of source.expiries) report(expiresMs / 1_000, { kind });
   });
-  const ofClient = limitFailureLog(clock, (fields) => logger.info(fields, "refused a connection on the port for clients"));
   const ofPeer = limitFailureLog(clock, (fields) => logger.warn(fields, "refused a connection on the port for brokers"));
   const ofDial = limitFailureLog(clock, (fields) => logger.warn(fields, "cannot connect to another broker with TLS"));
   const port = { source, clock, acceptsPlaintext: config.tls.mode !== "require" };
@@ -61,6 +71,7 @@ export async function openBrokerTransport({ config, ports, logger: parent, metri
     dial: dialsTls ? dialWith(new BrokerCredentials({ source, clock, onFailure: ofDial })) : dial,
     verifiesNodes: dialsTls,
     createClientServer: serverWith({ tls: clientTls, strangers, closed }),
+    listenerServer: (protocol) => serverWith({ tls: clientTls, strangers, closed: closedOf(protocol) }),
     clientTls,
     createPeerServer: serverWith({ tls: { ...port, audience: "brokers", onFailure: ofPeer } }),
     certificateExpiries: () => source.expiries,

@@ -30,11 +30,12 @@ const creators: Readonly<Record<ProtocolName, CreateListener>> = {
   kafka: createKafkaListener,
   amqp: createAmqpListener,
   mqtt: createMqttListener,
+  rocketmq: createRocketmqListener,
 };
 
 /** The listeners of one broker that are on. */
 export class Listeners {
-  readonly #started: Listener[] = [];
+  readonly #started = new Map<string, Listener>();
 
   /** After a failure, `stop` stops the listeners that have started. @throws QuireError INVALID_SETTING if an address is not available */
   async start(context: BrokerContext, broker: BrokerParts): Promise<void> {
@@ -45,25 +46,25 @@ export class Listeners {
     const sockets = new SocketServer({ listenSockets: ports.listenSockets, tls: transport.clientTls, view, openSession, clock, logger, metrics });
     metrics.gauge("quire_connections", (report) => {
       report(clientServer.connections, { protocol: "grpc" });
-      for (const [protocol, { connections }] of sockets.listeners) report(connections, { protocol });
+      for (const [protocol, { connections = 0 }] of new Map([...this.#started, ...sockets.listeners])) report(connections, { protocol });
     });
     for (const addresses of context.listeners) {
       const { name } = addresses;
       const row = listeners.find((each) => each.name === name);
       assert(row !== undefined, "a listener has a row in the table");
       const parts = { port: { ...row, ...addresses }, routing, logger: logger.child({ part: name }), metrics, sockets, openSession };
-      await this.#start(await creators[name](parts, context, broker));
+      await this.#start(name, await creators[name](parts, context, broker));
     }
-    if (context.config.amqp.managementListen !== "off") await this.#start(await createAmqpManagement(sockets, context, broker));
+    if (context.config.amqp.managementListen !== "off") await this.#start(AMQP_MANAGEMENT.name, await createAmqpManagement(sockets, context, broker));
   }
 
   async stop(graceMs: number): Promise<void> {
-    await Promise.all(this.#started.map((listener) => listener.stop(graceMs)));
+    await Promise.all([...this.#started.values()].map((listener) => listener.stop(graceMs)));
   }
 
-  async #start(listener: Listener): Promise<void> {
+  async #start(name: string, listener: Listener): Promise<void> {
     await listener.start();
-    this.#started.push(listener);
+    this.#started.set(name, listener);
   }
 }
 
@@ -100,6 +101,13 @@ async function createMqttListener({ port, sockets, routing }: ListenerParts, { c
     clock: routing.clock,
     random: routing.random,
   });
+}
+
+async function createRocketmqListener(parts: ListenerParts, { config, transport }: BrokerContext, { guards }: BrokerParts): Promise<Listener> {
+  const { rocketmqListener } = await import("../protocols/rocketmq/rocketmq-listener.js");
+  const limits = { streamsMax: config.streams.perBrokerMax, unaryCallsMax: config.streams.perBrokerMax };
+  const settings = { autoCreateTopics: config.rocketmq.autoCreateTopics, recordBytesMax: config.produce.recordBytesMax };
+  return rocketmqListener({ ...parts, guards, limits, createServer: transport.listenerServer(parts.port.name) }, settings);
 }
 
 async function createAmqpManagement(sockets: SocketServer, context: BrokerContext, { routing, statistics, guards }: BrokerParts): Promise<Listener> {

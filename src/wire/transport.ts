@@ -73,6 +73,8 @@ export interface ServerSecurity {
   /** Called for each connection that the server closes or refuses because of a limit. */
   readonly closed?: (reason: "too_many" | "too_slow" | "idle") => void;
   readonly tls?: PortTls;
+  /** Whether no client can verify the certificate of `tls`. Anybody on the way could then read secrets, so calls count as not encrypted. */
+  readonly isSelfSigned?: boolean;
   /** The limits for clients that have not logged in. */
   readonly strangers?: { readonly clock: Clock; readonly limits: StrangerLimits };
 }

@@ -25,12 +25,14 @@ export interface ClusterOptions {
   readonly amqp?: boolean;
   /** Whether brokers in this process listen for MQTT clients. Default: false. */
   readonly mqtt?: boolean;
+  /** Whether brokers in this process listen for RocketMQ clients. Default: false. */
+  readonly rocketmq?: boolean;
 }
 
 /** Flags for a test that sends requests to a leader or a follower, and restarts no broker: a slow machine then causes no election. */
 export const STEADY_LEADERS: readonly string[] = ["--timing-election-timeout-ms", "60s"];
 
-type Addresses = Readonly<Record<"client" | "peer" | "http" | "kafka" | "amqp" | "mqtt", string>>;
+type Addresses = Readonly<Record<"client" | "peer" | "http" | "kafka" | "amqp" | "mqtt" | "rocketmq", string>>;
 
 /**
  * Brokers in the test's own process, with real ports on the loopback interface and real folders. They share their compiled code, so they need much less CPU
@@ -88,6 +90,11 @@ export class InProcessCluster implements AsyncDisposable {
     return this.#options.mqtt ? this.#addresses.map(({ mqtt }) => mqtt) : [];
   }
 
+  /** The addresses for RocketMQ clients, in the order of the node ids. Empty without `rocketmq`. */
+  get rocketmqAddresses(): readonly string[] {
+    return this.#options.rocketmq ? this.#addresses.map(({ rocketmq }) => rocketmq) : [];
+  }
+
   /** The founders, then the brokers that joined later. */
   get brokers(): readonly InProcessBroker[] {
     return this.#brokers;
@@ -133,7 +140,7 @@ export class InProcessCluster implements AsyncDisposable {
 
   /** @param clusterFlags the flags with which the broker finds its cluster */
   #add(addresses: Addresses, clusterFlags: readonly string[]): InProcessBroker {
-    const { flags = [], flagsOf, http, kafka, amqp, mqtt } = this.#options;
+    const { flags = [], flagsOf, http, kafka, amqp, mqtt, rocketmq } = this.#options;
     const nodeId = this.#addresses.push(addresses);
     const broker = new InProcessBroker({
       nodeId,
@@ -144,6 +151,7 @@ export class InProcessCluster implements AsyncDisposable {
         ...["--http-listen", http ? addresses.http : "off", "--kafka-listen", kafka ? addresses.kafka : "off"],
         ...(amqp ? ["--amqp-listen", addresses.amqp] : []),
         ...(mqtt ? ["--mqtt-listen", addresses.mqtt] : []),
+        ...(rocketmq ? ["--rocketmq-listen", addresses.rocketmq] : []),
         ...flags,
         ...(flagsOf?.(nodeId) ?? []),
       ],
@@ -154,6 +162,6 @@ export class InProcessCluster implements AsyncDisposable {
 }
 
 async function freeAddresses(): Promise<Addresses> {
-  const [client = "", peer = "", http = "", kafka = "", amqp = "", mqtt = ""] = (await freePorts(6)).map((port) => `127.0.0.1:${port}`);
-  return { client, peer, http, kafka, amqp, mqtt };
+  const [client = "", peer = "", http = "", kafka = "", amqp = "", mqtt = "", rocketmq = ""] = (await freePorts(7)).map((port) => `127.0.0.1:${port}`);
+  return { client, peer, http, kafka, amqp, mqtt, rocketmq };
 }

@@ -64,7 +64,7 @@ const RULES: readonly Rule[] = [
 
 /** For stacks that no rule fits: callbacks of Node for sockets and files, before they reach code with a rule. */
 const LAST_RESORTS: readonly Rule[] = [
-  ["receive", /^(npm:@grpc\/|node:internal\/(stream_base_commons|streams\/readable|http2\/)|protocols\/grpc\/server-stream)/],
+  ["receive", /^(npm:@grpc\/|node:internal\/(stream_base_commons|streams\/readable|http2\/)|listener\/grpc\/server-stream)/],
   ["append", /^(storage\/|node:(internal\/)?fs)/],
 ];
 

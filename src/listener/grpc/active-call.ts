@@ -33,6 +33,8 @@ export class ActiveCall {
   request: unknown;
   /** The context for the handler. A step may replace it, for example to add the caller's identity. */
   context: CallContext;
+  /** The name that the client gives itself, if its protocol has a header of its own for it. See `clientIdOf`. */
+  clientId: string | undefined;
   /** The response of a unary call, for the listeners of its end. */
   answer: unknown;
   /** A step may set this to delay or refuse the response of a unary call. */

@@ -1,15 +1,24 @@
 import { QuireError } from "../../base/errors.js";
 import { KIB, MIB } from "../../base/limits.js";
 import { callerOf, type Login, type LoginConnection } from "../../security/logins/login.js";
-import { credentialsToCheck, type LoginPolicy } from "../../security/logins/login-policy.js";
+import { credentialsToCheck, type LoginMessages, type LoginPolicy } from "../../security/logins/login-policy.js";
 import type { Logins } from "../../security/logins/logins.js";
-import type { ActiveCall, CallStep } from "./active-call.js";
+import type { ArrivingCall } from "../../wire/transport.js";
+import { ActiveCall, type CallStep } from "./active-call.js";
 import { LOGIN_MESSAGES, secretOf } from "./call-credentials.js";
 import { clientIdOf } from "./client-id.js";
 import { isLasting, type MethodRules } from "./method-rules.js";
 import { UndecodedRequest } from "./undecoded-request.js";
 
+/** How the calls of a protocol carry their secrets. */
+export interface CallCredentials {
+  readonly secretOf: typeof secretOf;
+  readonly messages: LoginMessages;
+}
+
 export interface AuthenticateOptions extends Omit<LoginPolicy, "logins"> {
+  /** Default: those of Quire's own API. */
+  readonly credentials?: CallCredentials;
   readonly rules: MethodRules;
   readonly whenDisconnected: (address: string, closed: () => void) => void;
 }
@@ -23,6 +32,7 @@ const SMALL_REQUEST_BYTES = 16 * KIB;
 export function authenticate(logins: Logins, options: AuthenticateOptions): CallStep {
   const connectionOf = loginConnections(options);
   const policy = { ...options, logins };
+  const format = options.credentials ?? { secretOf, messages: LOGIN_MESSAGES };
   const wait = waitingRoom();
   const accept = (call: ActiveCall, login: Login): void => {
     if (call.hasEnded) return;
@@ -30,12 +40,22 @@ export function authenticate(logins: Logins, options: AuthenticateOptions): Call
     if (isLasting(call, options.rules)) call.onEnd(logins.watch(login, (error) => call.end(error)));
   };
   return (call) => {
-    const attempt = { security: call.connection, messages: LOGIN_MESSAGES, connection: () => connectionOf(call), readSecret: secretOf(call) };
+    const attempt = { security: call.connection, messages: format.messages, connection: () => connectionOf(call), readSecret: format.secretOf(call) };
     const credentials = credentialsToCheck(policy, attempt);
     if (credentials === undefined) return undefined;
     const login = logins.logIn(credentials, connectionOf(call), call.context.signal);
     return login instanceof Promise ? wait(login, requestBytesOf(call)).then((accepted) => accept(call, accepted)) : accept(call, login);
   };
+}
+
+/** Checks the login of a call before its request has arrived. The steps of the call check it again. */
+export async function logInEarly(call: ArrivingCall, login: CallStep | undefined): Promise<void> {
+  const active = new ActiveCall(call, { isStream: false, remainingMs: () => Number.POSITIVE_INFINITY });
+  try {
+    await login?.(active);
+  } finally {
+    active.end();
+  }
 }
 
 const requestBytesOf = ({ request }: ActiveCall): number => (request instanceof UndecodedRequest ? request.length : 0);

@@ -15,17 +15,15 @@ const WORK_MS = 1_000;
 /** The longest wait of a server stream for its first message. Clients give up a silent stream soon after. */
 const OPENING_WAIT_MS_MAX = 10_000;
 
+type WhenDisconnected = (address: string, closed: () => void) => void;
+
 /** Delays or refuses the calls of clients that exceed their quotas. Forwarded requests do not pass this step, because they were counted where they arrived. */
 export const enforceQuotas =
-  (quotas: Quotas, usages: MethodUsages, whenDisconnected: (address: string, closed: () => void) => void): CallStep =>
+  (quotas: Quotas, usages: MethodUsages, whenDisconnected: WhenDisconnected): CallStep =>
   (call) => {
     if (!call.isStream && (quotas.isEmpty || usages.isExempt(call.method))) return undefined;
-    const { principal, address } = call.context.caller;
-    const meter = quotas.meter({ user: principal, clientId: clientIdOf(call) });
-    const connection: CountedConnection = { address, whenClosed: (closed) => whenDisconnected(address, closed) };
     const throttled = (throttle: Throttle): void => call.sendHeaders(throttleHeaders(throttle));
-    quotas.connect(meter, connection, throttled);
-    if (call.isStream) call.onEnd(quotas.follow(meter, connection));
+    const meter = countConnection(call, quotas, whenDisconnected, throttled);
     const isBidi = call.isStream && call.request === undefined;
     const usage = usages.usageOf(call.method, isBidi);
     if (call.isStream) paceStream(call, quotas, meter, isBidi ? usage : NEVER_WAITS);
@@ -36,6 +34,26 @@ export const enforceQuotas =
     call.onEnd(() => meter.charge(usageOfAnswer(usage, call.answer)));
     return turn(usage.request(call.request) ?? {});
   };
+
+/** For a protocol whose handlers charge their work themselves, through `ActiveCall.session`. A turn that would come too late for the call is refused. */
+export const offerQuotas =
+  (quotas: Quotas, whenDisconnected: WhenDisconnected): CallStep =>
+  (call) => {
+    if (!call.isStream && quotas.isEmpty) return;
+    const throttled = (): void => {};
+    const meter = countConnection(call, quotas, whenDisconnected, throttled);
+    call.guards = { ...call.guards, ...callQuota(quotas.room, meter, { signal: call.context.signal, throttled, waitMsMax: waitMsMaxOf(call) }) };
+  };
+
+/** Returns the meter of the caller. @throws QuireError THROTTLED if the caller has too many other connections */
+function countConnection(call: ActiveCall, quotas: Quotas, whenDisconnected: WhenDisconnected, throttled: (throttle: Throttle) => void): Meter {
+  const { principal, address } = call.context.caller;
+  const meter = quotas.meter({ user: principal, clientId: clientIdOf(call) });
+  const connection: CountedConnection = { address, whenClosed: (closed) => whenDisconnected(address, closed) };
+  quotas.connect(meter, connection, throttled);
+  if (call.isStream) call.onEnd(quotas.follow(meter, connection));
+  return meter;
+}
 
 /** Paces a bidirectional stream that another broker passes on for a client. That broker has counted the connection. */
 export const enforceQuotasInTunnel =

@@ -62,7 +62,11 @@ export class UnsentAnswers {
   send(address: string, write: () => void): (() => void) | undefined {
     this.#lastBytes = 0;
     write();
-    const bytes = this.#lastBytes;
+    return this.count(address, this.#lastBytes);
+  }
+
+  /** Like `send`, for an answer whose size the caller knows. */
+  count(address: string, bytes: number): (() => void) | undefined {
     if (bytes < COUNTED_BYTES_MIN) return undefined;
     const connection = this.#connectionOf(address);
     connection.bytes += bytes;

@@ -3,13 +3,14 @@ import { QuireError } from "../../base/errors.js";
 import { limits, queueLimits } from "../../base/limits.js";
 import type { AcksName } from "../../base/records/record-batch.js";
 import type { OfferedBatch } from "../../broker/data-plane-port.js";
+import { answerOf } from "../../listener/grpc/answer-of.js";
 import * as routing from "../../routing/append.js";
 import { checkRecords, encodeBatches, sizeLimitsFor } from "../../routing/encode-batch.js";
 import { producerIdRefusal } from "../../security/producer-id-refusal.js";
 import type { AppendRecord, AppendRequest, AppendResponse } from "../../wire/messages/data-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { type AnsweredPart, answerByPartition, answerByRecord } from "./append-answer.js";
-import { answerOf, type Edge } from "./edge.js";
+import type { Edge } from "./edge.js";
 import { acksField, count, partitionNumber, refuseField, topicName } from "./validate.js";
 
 interface ParsedAppend {

@@ -1,4 +1,5 @@
 import { type CallContext, maySee } from "../../base/call-context.js";
+import type { ServerStream } from "../../listener/grpc/server-stream.js";
 import { checkReady } from "../../routing/topics.js";
 import type {
   DescribeClusterResponse,
@@ -17,7 +18,6 @@ import { MetadataWatch } from "./metadata-watch.js";
 import { decodePageToken, encodePageToken } from "./page-token.js";
 import { responseBytesMax } from "./response-size.js";
 import { visibleTopics } from "./security/visible-topics.js";
-import type { ServerStream } from "./server-stream.js";
 import { count, integerOr, refuseField, topicName } from "./validate.js";
 
 const TOPIC_NAMES_MAX = 10_000;

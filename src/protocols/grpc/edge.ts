@@ -1,9 +1,10 @@
-import { InvariantError } from "../../base/assert.js";
-import { type QuireError, toQuireError } from "../../base/errors.js";
+import type { QuireError } from "../../base/errors.js";
 import type { Logger } from "../../base/ports.js";
 import type { DiskLimits } from "../../cluster/balance/disk-limits.js";
 import type { CompletenessSurvey } from "../../cluster/completeness-survey.js";
 import type { ClusterView, PartitionLeader, TopicPartition } from "../../cluster/view.js";
+import { answerOf } from "../../listener/grpc/answer-of.js";
+import type { CallLimits } from "../../listener/grpc/limit-calls.js";
 import type { LocalConnections } from "../../routing/connections.js";
 import type { EdgeMetrics } from "../../routing/edge-metrics.js";
 import type { Routing } from "../../routing/routing.js";
@@ -12,13 +13,10 @@ import type { Statistics } from "../../statistics/statistics.js";
 import type { PartitionLeaderMessage, StatusMessage } from "../../wire/messages/messages.js";
 import { toStatus } from "../../wire/status.js";
 
-export interface EdgeLimits {
+export interface EdgeLimits extends CallLimits {
   readonly recordBytesMax: number;
   readonly batchBytesMax: number;
-  /** The maximum number of open streams of each method. */
-  readonly streamsMax: number;
   readonly subscriptionsPerStreamMax: number;
-  readonly unaryCallsMax: number;
   readonly streamHeartbeatMs: number;
 }
 
@@ -66,19 +64,6 @@ export function leaderAfter(error: QuireError, view: ClusterView, at: TopicParti
   const { leaderNodeId, leaderAddress, term } = error.details;
   if (error.reason !== "NOT_LEADER" || leaderNodeId === undefined) return leaderOf(view, at);
   return { nodeId: Number(leaderNodeId), address: String(leaderAddress ?? ""), term: Number(term ?? 0), topicId: topicIdOf(view, at) };
-}
-
-/** Converts any thrown value to the error that the client receives. A broken invariant is also thrown outside of the call, which stops the process. */
-export function answerOf(thrown: unknown, { clock, logger }: Pick<Edge, "clock" | "logger">): QuireError {
-  const error = toQuireError(thrown);
-  const broken = thrown instanceof InvariantError ? thrown : error.cause;
-  if (broken instanceof InvariantError) {
-    clock.soon(() => {
-      throw broken;
-    });
-  }
-  if (error.reason === "INTERNAL") logger.error({ error: error.cause ?? error }, "unexpected failure of a request");
-  return error;
 }
 
 /** Converts the error of a refused part of a request to the one that the client receives, and counts the refusal. */

@@ -2,8 +2,8 @@ import { PEER_FORWARDING_LEVEL } from "../../base/feature-level.js";
 import type { Clock } from "../../base/ports.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { CallStep } from "../../listener/grpc/active-call.js";
+import { shuttingDown } from "../../listener/grpc/call-pipeline.js";
 import { forwardedCaller, isForwarded, isTunnelled } from "../../wire/forwarding.js";
-import { shuttingDown } from "./call-pipeline.js";
 
 /**
  * Marks a call to the server for brokers as forwarded, and takes the original caller from its headers. A stream from a `Tunnel` does not

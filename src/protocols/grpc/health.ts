@@ -1,9 +1,9 @@
 import { type ServerWritableStream, status } from "@grpc/grpc-js";
+import { shuttingDown } from "../../listener/grpc/call-pipeline.js";
 import type { Handlers } from "../../wire/method.js";
 import { type HealthCheckResponse, type HealthService, healthService, ServingStatus } from "../../wire/standard-services.js";
 import { toServiceError } from "../../wire/status.js";
 import type { RpcServer } from "../../wire/transport.js";
-import { shuttingDown } from "./call-pipeline.js";
 
 type Watcher = ServerWritableStream<{ readonly service: string }, HealthCheckResponse>;
 

@@ -5,6 +5,7 @@ import type { QuireError } from "../../base/errors.js";
 import { KIB } from "../../base/limits.js";
 import type { MemberHandle } from "../../broker/groups/group-coordinator.js";
 import type { MemberStream, Owned } from "../../broker/groups/member-session.js";
+import type { BidiHandler, BidiStream } from "../../listener/grpc/server-stream.js";
 import { type GroupEntry, prepareEntry, replicaSetsOf } from "../../routing/enter-group.js";
 import type { StartOffsets } from "../../routing/start-offsets.js";
 import type { JoinEnter, JoinRequest, JoinResponse } from "../../wire/messages/group-messages.js";
@@ -14,7 +15,6 @@ import { strategyCode } from "./group-messages.js";
 import { enteredTwice, notEntered, parseEnter, parseHolding } from "./join-requests.js";
 import { authorizeStream } from "./security/authorize-step.js";
 import { streamSteps } from "./security/method-table.js";
-import type { BidiHandler, BidiStream } from "./server-stream.js";
 import { integer, refuseField } from "./validate.js";
 
 /** While this many bytes wait for a slow member, only its newest assignment is kept for sending. */

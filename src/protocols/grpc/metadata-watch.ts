@@ -1,5 +1,6 @@
 import { maySee } from "../../base/call-context.js";
 import { limits, MIB } from "../../base/limits.js";
+import type { ServerStream, StreamHandler } from "../../listener/grpc/server-stream.js";
 import type { WatchMetadataResponse } from "../../wire/messages/admin-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
@@ -7,7 +8,6 @@ import type { MetadataChange, MetadataFeed, SharedMessage } from "./metadata-fee
 import { bytesOfParts, metadata, metadataDelta } from "./metadata-messages.js";
 import { type Selection, type TopicPage, topicPage } from "./metadata-pages.js";
 import { visibleTopics } from "./security/visible-topics.js";
-import type { ServerStream, StreamHandler } from "./server-stream.js";
 
 const WRITE_BYTES_MAX = MIB;
 /** The approximate size of all brokers in a snapshot, for a cluster of about 20 brokers. */

@@ -3,15 +3,16 @@ import { type QuireError, toQuireError } from "../../base/errors.js";
 import { limits, MIB, queueLimits } from "../../base/limits.js";
 import type { ProduceRequest as LocalProduceRequest, ProduceResult as LocalProduceResult } from "../../broker/data-plane-port.js";
 import { fullAdmissionFor } from "../../broker/write/produce-admission.js";
+import { answerOf } from "../../listener/grpc/answer-of.js";
+import type { BidiHandler, BidiStream } from "../../listener/grpc/server-stream.js";
 import { OutcomeOrder, type PendingBatch } from "../../routing/outcome-order.js";
 import { Runs } from "../../routing/runs.js";
 import { producerIdRefusal } from "../../security/producer-id-refusal.js";
 import type { Init, ProduceBatch, ProduceRequest, ProduceResponse, ProduceResult } from "../../wire/messages/messages.js";
 import { statusBytes, toStatus } from "../../wire/status.js";
-import { answerOf, type Edge, leaderAfter, selfAsLeader } from "./edge.js";
+import { type Edge, leaderAfter, selfAsLeader } from "./edge.js";
 import { stepRefusal } from "./security/authorize-step.js";
 import { streamSteps } from "./security/method-table.js";
-import type { BidiHandler, BidiStream } from "./server-stream.js";
 import { acksField, count, integerOr, partitionNumber, required, topicName } from "./validate.js";
 
 /** The maximum number of outcomes in one response, and their approximate maximum total size. */

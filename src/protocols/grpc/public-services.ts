@@ -1,5 +1,6 @@
 import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import type { CallContext } from "../../base/call-context.js";
+import type { CallPipeline } from "../../listener/grpc/call-pipeline.js";
 import { awaitVersions } from "../../routing/await-brokers.js";
 import { listMappings, setMappings } from "../../routing/mqtt/mappings/change-mappings.js";
 import { answerAsController } from "../../routing/operations/ask-controller.js";
@@ -38,7 +39,6 @@ import * as admin from "./admin-service.js";
 import * as amqp from "./amqp-service.js";
 import { append } from "./append.js";
 import * as backup from "./backup-service.js";
-import type { CallPipeline } from "./call-pipeline.js";
 import { getClusterDescription, getMetadata, watchMetadata } from "./cluster-service.js";
 import { closeConnection, listConnections } from "./connections/connection-service.js";
 import { readCopy, writeCopy } from "./copy-service.js";

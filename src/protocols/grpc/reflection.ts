@@ -3,12 +3,12 @@
  * server listens, which took a fifth of a broker's start.
  */
 import { status } from "@grpc/grpc-js";
+import type { CallPipeline } from "../../listener/grpc/call-pipeline.js";
+import type { BidiStream } from "../../listener/grpc/server-stream.js";
 import type { Handlers } from "../../wire/method.js";
 import { type ReflectionRequest, type ReflectionResponse, type ReflectionService, reflectionServices } from "../../wire/standard-services.js";
 import type { RpcServer } from "../../wire/transport.js";
-import type { CallPipeline } from "./call-pipeline.js";
 import { ProtoFiles } from "./proto-files.js";
-import type { BidiStream } from "./server-stream.js";
 
 type Answer = Omit<ReflectionResponse, "validHost" | "originalRequest">;
 

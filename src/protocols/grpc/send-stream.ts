@@ -1,5 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { MIB, writeLimits } from "../../base/limits.js";
+import type { BidiHandler, BidiStream } from "../../listener/grpc/server-stream.js";
 import { WriteChain } from "../../routing/streams/write/write-chain.js";
 import { type WrittenPart, write, writeBacklog } from "../../routing/streams/write.js";
 import type { SendRequest, SendResponse } from "../../wire/messages/data-messages.js";
@@ -7,7 +8,6 @@ import type { Init } from "../../wire/messages/messages.js";
 import { statusBytes, toStatus } from "../../wire/status.js";
 import { answerByRecord } from "./append-answer.js";
 import { type Edge, partRefused } from "./edge.js";
-import type { BidiHandler, BidiStream } from "./server-stream.js";
 
 /** The approximate size of a response without its results, and of the result of a written record. */
 const RESPONSE_BYTES = 64;

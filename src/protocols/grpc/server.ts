@@ -1,22 +1,23 @@
 import { assert } from "../../base/assert.js";
 import { type Metrics, noOpMetrics } from "../../base/ports.js";
 import type { ConnectionRegistry } from "../../listener/connections/connection-registry.js";
-import { ActiveCall, type CallStep } from "../../listener/grpc/active-call.js";
+import type { CallStep } from "../../listener/grpc/active-call.js";
+import { logInEarly } from "../../listener/grpc/authenticate.js";
+import { CallPipeline } from "../../listener/grpc/call-pipeline.js";
+import { countRefusedCalls } from "../../listener/grpc/count-refused-calls.js";
+import { decodeRequest } from "../../listener/grpc/decode-request.js";
 import { GrpcConnections } from "../../listener/grpc/grpc-connections.js";
+import { limitCalls } from "../../listener/grpc/limit-calls.js";
 import { withUndecodedRequests } from "../../listener/grpc/undecoded-request.js";
 import { UnsentAnswers } from "../../listener/grpc/unsent-answers.js";
 import { EdgeMetrics } from "../../routing/edge-metrics.js";
 import type { Routing } from "../../routing/routing.js";
 import { publicServerOptions } from "../../wire/channel-options.js";
 import { bindServer, stopServer } from "../../wire/server/grpc-server.js";
-import type { ArrivingCall, CreateServer, RpcServer } from "../../wire/transport.js";
-import { CallPipeline } from "./call-pipeline.js";
-import { countRefusedCalls } from "./count-refused-calls.js";
-import { decodeRequest } from "./decode-request.js";
+import type { CreateServer, RpcServer } from "../../wire/transport.js";
 import type { Edge } from "./edge.js";
 import { acceptForwarded, acceptForwardedFromOldBrokers, ForwardedRequestDrain } from "./forwarded-requests.js";
 import { Health, type Readiness } from "./health.js";
-import { limitCalls } from "./limit-calls.js";
 import {
   addAmqpService,
   addBackupService,
@@ -163,16 +164,6 @@ export class PublicServer {
     this.#forwardedCalls?.closeStreams();
     const { clock } = this.#edge;
     await Promise.all([this.#forwardedRequests.close(clock, graceMs), stopServer(this.#server, clock, graceMs)]);
-  }
-}
-
-/** Checks the login of a call before its request has arrived. The steps of the call check it again. */
-async function logInEarly(call: ArrivingCall, login: CallStep | undefined): Promise<void> {
-  const active = new ActiveCall(call, { isStream: false, remainingMs: () => Number.POSITIVE_INFINITY });
-  try {
-    await login?.(active);
-  } finally {
-    active.end();
   }
 }
 

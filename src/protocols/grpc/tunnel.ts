@@ -9,6 +9,7 @@ import { isLarge } from "../../base/topics/size-limits.js";
 import type { LocalQueues } from "../../broker/queues/local-queues.js";
 import type { BrokerInfo, ClusterView } from "../../cluster/view.js";
 import type { ActiveCall } from "../../listener/grpc/active-call.js";
+import type { ServerStream } from "../../listener/grpc/server-stream.js";
 import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../../wire/broker-streams.js";
 import { DESTINATION_KEY, tunnelHeaders } from "../../wire/forwarding.js";
 import type { ProduceRequest } from "../../wire/messages/messages.js";
@@ -16,7 +17,6 @@ import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../../wire/met
 import { adminService, backupService, fetchService, groupService, produceService, queueService, transactionService } from "../../wire/services.js";
 import type { BrokerCalls } from "./broker-calls.js";
 import { tunnelledSubscriptions } from "./connections/tunnelled-subscriptions.js";
-import type { ServerStream } from "./server-stream.js";
 import { type Sized, TunnelledStream } from "./tunnelled-stream.js";
 
 type Method = UnaryMethod<unknown, unknown> | ServerStreamMethod<unknown, unknown> | BidiMethod<unknown, unknown>;

@@ -1,8 +1,8 @@
 import type { QuireError } from "../../base/errors.js";
 import { KIB } from "../../base/limits.js";
+import { type BidiHandler, BidiStream, type ServerStream } from "../../listener/grpc/server-stream.js";
 import type { BrokerStream, BrokerStreamEvents } from "../../wire/broker-streams.js";
 import type { MessageObserver } from "./connections/tunnelled-subscriptions.js";
-import { type BidiHandler, BidiStream, type ServerStream } from "./server-stream.js";
 
 /** The limit on the bytes that wait for the client. It is small, because each of thousands of streams may reach it. */
 const WAITING_BYTES_MAX = 64 * KIB;

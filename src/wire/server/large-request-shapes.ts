@@ -17,6 +17,8 @@ export const CONTENT_PATHS: ReadonlyMap<string, ContentPath> = new Map([
   ["/quire.v1.CopyService/WriteCopy", [6, 9]],
   // records
   ["/quire.v1.BackupService/RestoreMqttRetained", [3]],
+  // messages.body
+  ["/apache.rocketmq.v2.MessagingService/SendMessage", [1, 4]],
 ]);
 
 /**

@@ -48,7 +48,7 @@ export class LargeResponses {
   readonly intercept: ServerInterceptor = ({ path }, intercepted) => {
     const internals = intercepted as unknown as CallInternals;
     const { serializeMessage } = internals;
-    if (!path.startsWith("/quire.v1.")) return intercepted as ReturnType<ServerInterceptor>;
+    if (!path.startsWith("/quire.v1.") && !path.startsWith("/apache.rocketmq.")) return intercepted as ReturnType<ServerInterceptor>;
     internals.serializeMessage = (value) => {
       const message = serializeMessage.call(internals, value);
       const bytes = message.length - PREFIX_BYTES;

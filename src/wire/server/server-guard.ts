@@ -56,8 +56,8 @@ export class ServerGuard {
 
   /** Call it for each new session, before its first stream. */
   accept(session: ServerHttp2Session, socket: Socket): void {
-    const { tls, strangers, closed } = this.#security;
-    if (tls !== undefined) this.#sessions.set(session, securityOf(socket, tls.audience));
+    const { tls, isSelfSigned, strangers, closed } = this.#security;
+    if (tls !== undefined && isSelfSigned !== true) this.#sessions.set(session, securityOf(socket, tls.audience));
     if (this.#strangers?.add(socket) === true) closed?.("too_many");
     if (strangers !== undefined) closeWhenIdle(session, socket, { clock: strangers.clock, periodMs: strangers.limits.idleMs, closed: () => closed?.("idle") });
   }

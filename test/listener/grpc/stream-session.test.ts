@@ -6,7 +6,7 @@ import { silentLogger } from "../../../src/base/ports.js";
 import { ActiveCall } from "../../../src/listener/grpc/active-call.js";
 import { enforceQuotas } from "../../../src/listener/grpc/enforce-quotas.js";
 import { NEVER_WAITS } from "../../../src/listener/grpc/method-rules.js";
-import { ServerStream } from "../../../src/protocols/grpc/server-stream.js";
+import { ServerStream } from "../../../src/listener/grpc/server-stream.js";
 import { createQuotas } from "../../support/quotas.js";
 
 test("the session of a server stream obeys a quota that is set later, and the next message announces the delay", async () => {

@@ -7,7 +7,7 @@ import type { CallContext } from "../../../src/base/call-context.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { silentLogger } from "../../../src/base/ports.js";
 import type { ActiveCall, CallStep } from "../../../src/listener/grpc/active-call.js";
-import { CallPipeline } from "../../../src/protocols/grpc/call-pipeline.js";
+import { CallPipeline } from "../../../src/listener/grpc/call-pipeline.js";
 import { forwardingHeaders } from "../../../src/wire/forwarding.js";
 import { adminService, clusterService, fetchService, groupService, produceService } from "../../../src/wire/services.js";
 import { fromGrpcError } from "../../../src/wire/status.js";

@@ -4,6 +4,7 @@ import { KIB, limits, queueLimits, relayedWorkLimits } from "../../../base/limit
 import { onAbort } from "../../../base/on-abort.js";
 import type { LeaseDelivery, LeasedOffsets, Verdict } from "../../../broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
+import type { BidiHandler, BidiStream } from "../../../listener/grpc/server-stream.js";
 import { findQueue } from "../../../routing/queues/queue-groups.js";
 import { checkRelayLevel } from "../../../routing/streams/relay-level.js";
 import { toWork, type Work, type WorkTaker, work } from "../../../routing/streams/work.js";
@@ -11,7 +12,6 @@ import type { Init } from "../../../wire/messages/messages.js";
 import type { JobMessage, JobVerdictMessage, StreamJobsOpen, StreamJobsRequest, StreamJobsResponse } from "../../../wire/messages/queue-messages.js";
 import { toStatus } from "../../../wire/status.js";
 import { type Edge, partRefused } from "../edge.js";
-import type { BidiHandler, BidiStream } from "../server-stream.js";
 import { groupName, integer, memberIdField, refuseField, required, topicName } from "../validate.js";
 import { jobsOf, refusalIn } from "./job-messages.js";
 import { parseHeldTokens, parseResults, type TokenSettlement } from "./job-stream-requests.js";

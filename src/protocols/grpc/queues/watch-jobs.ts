@@ -1,9 +1,9 @@
 import { MIB } from "../../../base/limits.js";
 import type { JobWatcher } from "../../../broker/queues/queues-port.js";
+import type { ServerStream } from "../../../listener/grpc/server-stream.js";
 import type { Init } from "../../../wire/messages/messages.js";
 import { JOB_EVENT_KINDS, type WatchJobsRequest, type WatchJobsResponse } from "../../../wire/messages/queue-messages.js";
 import type { Edge } from "../edge.js";
-import type { ServerStream } from "../server-stream.js";
 import { queueIdField } from "./queue-fields.js";
 
 const WAITING_BYTES_MAX = 4 * MIB;

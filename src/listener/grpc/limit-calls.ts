@@ -1,9 +1,14 @@
 import { QuireError } from "../../base/errors.js";
-import type { CallStep } from "../../listener/grpc/active-call.js";
-import type { EdgeLimits } from "./edge.js";
+import type { CallStep } from "./active-call.js";
+
+export interface CallLimits {
+  readonly unaryCallsMax: number;
+  /** The maximum number of open streams of each method. */
+  readonly streamsMax: number;
+}
 
 /** Limits the unary calls in progress, and the open streams of each method. `streams` receives the number of open streams by method. */
-export function limitCalls({ unaryCallsMax, streamsMax }: Pick<EdgeLimits, "unaryCallsMax" | "streamsMax">, streams: Map<string, number>): CallStep {
+export function limitCalls({ unaryCallsMax, streamsMax }: CallLimits, streams: Map<string, number>): CallStep {
   let unaryCalls = 0;
   return (call) => {
     const { method } = call;

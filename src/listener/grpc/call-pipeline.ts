@@ -1,12 +1,17 @@
 import type { handleBidiStreamingCall, handleServerStreamingCall, handleUnaryCall } from "@grpc/grpc-js";
 import { type CallContext, countdown } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
-import { ActiveCall, type CallStep } from "../../listener/grpc/active-call.js";
-import { UnsentAnswers } from "../../listener/grpc/unsent-answers.js";
 import { toServiceError } from "../../wire/status.js";
-import { answerOf, type Edge } from "./edge.js";
+import { ActiveCall, type CallStep } from "./active-call.js";
+import { answerOf, type CallEdge } from "./answer-of.js";
 import { BidiStream, ServerStream } from "./server-stream.js";
-import type { Tunnel } from "./tunnel.js";
+import { UnsentAnswers } from "./unsent-answers.js";
+
+/** Passes calls on to another broker. Its methods return undefined or false for a call that this broker handles. */
+interface Tunnel {
+  call(call: ActiveCall): Promise<unknown> | undefined;
+  open(call: ActiveCall, stream: ServerStream<unknown>): boolean;
+}
 
 export interface PipelineOptions {
   readonly tunnel?: Tunnel | undefined;
@@ -28,18 +33,18 @@ export interface UnaryOptions {
 const OVERTIME_MS = 200;
 
 /**
- * Makes gRPC handlers from the functions and streams that implement the public services. Every call gets a `CallContext` and passes the same steps. Any error
- * becomes a status with details.
+ * Makes gRPC handlers from the functions and streams that implement a service. Every call gets a `CallContext` and passes the same steps. Any error
+ * becomes a status with details, or the response from `CallEdge.refusalOf`.
  */
 export class CallPipeline {
-  readonly #edge: Pick<Edge, "clock" | "logger">;
+  readonly #edge: CallEdge;
   readonly #steps: readonly CallStep[];
   readonly #tunnel: Tunnel | undefined;
   readonly #unsent: UnsentAnswers;
   readonly #streams = new Set<{ shutdown(reason: QuireError): void }>();
   #isClosed = false;
 
-  constructor(edge: Pick<Edge, "clock" | "logger">, steps: readonly CallStep[], { tunnel, unsent = new UnsentAnswers() }: PipelineOptions = {}) {
+  constructor(edge: CallEdge, steps: readonly CallStep[], { tunnel, unsent = new UnsentAnswers() }: PipelineOptions = {}) {
     this.#unsent = unsent;
     this.#tunnel = tunnel;
     this.#edge = edge;
@@ -52,17 +57,19 @@ export class CallPipeline {
 
   unary<Request, Answer>(
     { deadlineMs, writes }: UnaryOptions,
-    handle: (request: Request, context: CallContext, call: Pick<ActiveCall, "session">) => Promise<Answer>,
+    handle: (request: Request, context: CallContext, call: Pick<ActiveCall, "session" | "headers">) => Promise<Answer>,
   ): handleUnaryCall<Request, Answer> {
     return (call, callback) => {
-      const { clock } = this.#edge;
+      const { clock, refusalOf } = this.#edge;
       const clientMs = Number(call.getDeadline()) - clock.wallMs();
       const remainingMs = countdown(clock, Number.isFinite(clientMs) ? clientMs : deadlineMs);
       const active = new ActiveCall(call, { isStream: false, request: call.request, remainingMs });
       const timer = clock.after(remainingMs() + OVERTIME_MS, () => active.end(overdue(writes)));
       active.onEnd((error) => {
         timer.cancel();
-        if (error !== undefined) callback(toServiceError(error));
+        if (error === undefined) return;
+        if (refusalOf === undefined) callback(toServiceError(error));
+        else callback(null, refusalOf(error) as Answer);
       });
       call.on("cancelled", () => active.cancel());
       const peer = call.getPeer();

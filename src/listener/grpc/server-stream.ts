@@ -4,12 +4,12 @@ import { assert } from "../../base/assert.js";
 import type { CallContext } from "../../base/call-context.js";
 import type { ConnectionSubscription } from "../../base/connections/connection-description.js";
 import type { QuireError } from "../../base/errors.js";
-import type { ActiveCall } from "../../listener/grpc/active-call.js";
 import type { Outflow } from "../../security/quotas/outflow.js";
 import type { SessionCall } from "../../security/session-call.js";
 import { readOneAhead } from "../../wire/read-one-ahead.js";
 import { toServiceError } from "../../wire/status.js";
-import { answerOf, type Edge } from "./edge.js";
+import type { ActiveCall } from "./active-call.js";
+import { answerOf, type CallEdge } from "./answer-of.js";
 
 type WritableCall = Pick<Writable, "write" | "end" | "emit" | "on"> & Pick<ServerDuplexStream<unknown, unknown>, "sendMetadata">;
 
@@ -41,7 +41,7 @@ export interface BidiHandler<Request> extends StreamHandler {
 export class ServerStream<Response> {
   readonly #call: WritableCall;
   readonly #active: ActiveCall;
-  readonly #edge: Pick<Edge, "clock" | "logger">;
+  readonly #edge: CallEdge;
   #handler: StreamHandler | undefined;
   #session: SessionCall | undefined;
   #waitingBytes = 0;
@@ -50,7 +50,7 @@ export class ServerStream<Response> {
   #hasEnded = false;
   #hasWritten = false;
 
-  constructor(call: WritableCall, active: ActiveCall, edge: Pick<Edge, "clock" | "logger">) {
+  constructor(call: WritableCall, active: ActiveCall, edge: CallEdge) {
     this.#call = call;
     this.#active = active;
     this.#edge = edge;
@@ -167,7 +167,10 @@ export class ServerStream<Response> {
   #close(error: QuireError | undefined): void {
     if (!this.#hasEnded) {
       this.#hasEnded = true;
-      if (error === undefined) this.#call.end();
+      const refusal = error && this.#edge.refusalOf?.(error);
+      if (refusal !== undefined) this.#call.write(refusal);
+      // A bidirectional stream has no request that the refusal answers, so it also ends with the error.
+      if (error === undefined || (refusal !== undefined && this.#active.request !== undefined)) this.#call.end();
       else this.#call.emit("error", toServiceError(error));
     }
     this.#handler?.closed();
@@ -183,7 +186,7 @@ export class BidiStream<Request, Response> extends ServerStream<Response> {
   #isWanted = true;
   #isHalfClosed = false;
 
-  constructor(call: ServerDuplexStream<Request, Response>, active: ActiveCall, edge: Pick<Edge, "clock" | "logger">) {
+  constructor(call: ServerDuplexStream<Request, Response>, active: ActiveCall, edge: CallEdge) {
     super(call, active, edge);
     this.#call = call;
     this.#active = active;
