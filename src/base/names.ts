@@ -1,5 +1,5 @@
 import { QuireError } from "./errors.js";
-import { KAFKA_LEVEL } from "./feature-level.js";
+import { KAFKA_LEVEL, ROCKETMQ_LEVEL } from "./feature-level.js";
 import { limits } from "./limits.js";
 
 const SMALL_LETTERS = { pattern: /^[a-z0-9._-]+$/, text: "a-z 0-9 . _ -" };
@@ -17,12 +17,20 @@ export const checkTopicName = (name: string): void => checkName("topic", name, B
 export const isTopicName = (name: string): boolean => name.length <= limits.topicNameLength && BOTH_CASES.pattern.test(name) && name !== "." && name !== "..";
 
 /** Brokers of earlier releases refuse capitals, so the metadata may contain them only from `KAFKA_LEVEL` on. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
-export function checkTopicNameAtLevel(name: string, featureLevel: number): void {
-  if (featureLevel >= KAFKA_LEVEL || !/[A-Z]/.test(name)) return;
+export const checkTopicNameAtLevel = (name: string, featureLevel: number): void => checkCapitals("topic", name, featureLevel, KAFKA_LEVEL);
+
+/** Checks the name of a queue group like a topic name. @throws QuireError INVALID_NAME */
+export const checkQueueGroupName = (name: string): void => checkName("group", name, BOTH_CASES);
+
+/** Like `checkTopicNameAtLevel`. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
+export const checkQueueGroupNameAtLevel = (name: string, featureLevel: number): void => checkCapitals("group", name, featureLevel, ROCKETMQ_LEVEL);
+
+function checkCapitals(what: string, name: string, featureLevel: number, neededLevel: number): void {
+  if (featureLevel >= neededLevel || !/[A-Z]/.test(name)) return;
   throw new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",
-    `capitals in the topic name ${name} need feature level ${KAFKA_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
-    { details: { featureLevel: KAFKA_LEVEL } },
+    `capitals in the ${what} name ${name} need feature level ${neededLevel}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: neededLevel } },
   );
 }
 

@@ -17,11 +17,11 @@ const SIGN = /<>|!=|<=|>=|[=<>(),]/y;
 const SPACE = /\s*/y;
 const KEYWORD = /^(?:AND|OR|NOT|BETWEEN|IN|LIKE|ESCAPE|IS|NULL|TRUE|FALSE)$/i;
 
-/** Returns the tokens of a condition. The last one has the kind `end`. @throws QuireError INVALID_FIELD */
-export function conditionTokens(source: FilterText): Token[] {
+/** Returns the tokens of a condition. The last one has the kind `end`. The sticky pattern `space` matches what lies between them. @throws QuireError INVALID_FIELD */
+export function conditionTokens(source: FilterText, space = SPACE): Token[] {
   const tokens: Token[] = [];
   for (let at = 0; tokens.at(-1)?.kind !== "end"; ) {
-    const token = tokenAt(source, at + (matchAt(SPACE, source.text, at) ?? "").length);
+    const token = tokenAt(source, at + (matchAt(space, source.text, at) ?? "").length);
     tokens.push(token);
     at = token.end;
   }

@@ -26,12 +26,10 @@ export type Condition =
 const OPERATORS = ["=", "<>", "<", "<=", ">", ">="] as const;
 
 /** @throws QuireError INVALID_FIELD */
-export function parseCondition(source: FilterText): Condition {
-  checkText(source, filterLimits.whereBytes);
-  return new Parser(source).whole();
-}
+export const parseCondition = (source: FilterText): Condition => new ConditionParser(source).whole();
 
-class Parser {
+/** The dialect of another protocol extends this class, and stores its result with `conditionText`. */
+export class ConditionParser {
   readonly #source: FilterText;
   readonly #tokens: readonly Token[];
   #at = 0;
@@ -40,18 +38,19 @@ class Parser {
   #likes = 0;
   #likeBytes = 0;
 
-  constructor(source: FilterText) {
+  constructor(source: FilterText, tokensOf: (source: FilterText) => Token[] = conditionTokens) {
+    checkText(source, filterLimits.whereBytes);
     this.#source = source;
-    this.#tokens = conditionTokens(source);
+    this.#tokens = tokensOf(source);
   }
 
   whole(): Condition {
     const condition = this.#or(0);
-    if (this.#next.kind !== "end") this.#expected("AND, OR or the end of the condition");
+    if (this.next.kind !== "end") this.expected("AND, OR or the end of the condition");
     return condition;
   }
 
-  get #next(): Token {
+  protected get next(): Token {
     return this.#tokens[this.#at] as Token;
   }
 
@@ -75,23 +74,35 @@ class Parser {
       return inner;
     }
     this.#limit(++this.#predicates, filterLimits.comparisons, "comparisons", "compare one header with several values by IN");
-    const { kind, value } = this.#next;
-    if (kind !== "name") this.#expected("the name of a header, as in region = 'eu'");
-    this.#at += 1;
-    return this.#predicate(value);
+    return this.test();
   }
 
-  #predicate(name: string): Condition {
-    const operator = OPERATORS.find((sign) => this.#take(sign));
+  protected test(): Condition {
+    return this.predicate(this.name());
+  }
+
+  protected name(): string {
+    const { kind, value } = this.next;
+    if (kind !== "name") this.expected("the name of a header, as in region = 'eu'");
+    this.#at += 1;
+    return value;
+  }
+
+  protected operator(): Operator | undefined {
+    return OPERATORS.find((sign) => this.#take(sign));
+  }
+
+  protected predicate(name: string): Condition {
+    const operator = this.operator();
     if (operator !== undefined) return this.#comparison(name, operator);
     const isNullTest = this.#take("IS");
     const isNegated = this.#take("NOT");
     if (isNullTest) this.#need("NULL", "NULL or NOT NULL");
-    const part: Condition = isNullTest ? { kind: "null", name } : this.#membership(name);
+    const part: Condition = isNullTest ? { kind: "null", name } : this.membership(name);
     return isNegated ? { kind: "not", part } : part;
   }
 
-  #membership(name: string): Condition {
+  protected membership(name: string): Condition {
     if (this.#take("LIKE")) return { kind: "like", name, parts: this.#likeParts() };
     if (this.#take("BETWEEN")) {
       const low = this.#comparison(name, ">=");
@@ -107,10 +118,12 @@ class Parser {
 
   #comparison(name: string, operator: Operator): Condition {
     this.#limit(++this.#values, filterLimits.values, "values", "use ranges or LIKE instead of lists");
-    const token = this.#next;
+    return this.compared(name, operator, this.advance());
+  }
+
+  protected compared(name: string, operator: Operator, token: Token): Condition {
     const value = this.#value(token);
-    if (typeof value === "boolean" && operator !== "=" && operator !== "<>") this.#refuse(token, `orders by ${token.value}`, "compare it with = or <>");
-    this.#at += 1;
+    if (typeof value === "boolean" && operator !== "=" && operator !== "<>") this.refuse(token, `orders by ${token.value}`, "compare it with = or <>");
     return { kind: "compare", name, operator, value };
   }
 
@@ -118,34 +131,38 @@ class Parser {
     const { kind, value } = token;
     if (kind === "text") return Buffer.from(value);
     if (kind === "hex") {
-      if (value.length % 2 !== 0 || /[^\da-f]/i.test(value)) this.#refuse(token, "has invalid bytes", "write two hexadecimal digits for each, as in X'00ff'");
+      if (value.length % 2 !== 0 || /[^\da-f]/i.test(value)) this.refuse(token, "has invalid bytes", "write two hexadecimal digits for each, as in X'00ff'");
       return Buffer.from(value, "hex");
     }
     if (kind === "number") {
       // A larger number would equal its neighbours.
       if (Math.abs(Number(value)) > Number.MAX_SAFE_INTEGER)
-        this.#refuse(token, `has a number beyond ±${Number.MAX_SAFE_INTEGER}`, "put it in single quotes to compare it as text");
+        this.refuse(token, `has a number beyond ±${Number.MAX_SAFE_INTEGER}`, "put it in single quotes to compare it as text");
       return Number(value);
     }
     if (kind === "sign" && (value === "TRUE" || value === "FALSE")) return value === "TRUE";
-    if (kind === "sign" && value === "NULL") this.#refuse(token, "compares with NULL, which is never true,", "write IS NULL or IS NOT NULL");
-    return this.#expected("a number, TRUE, FALSE, or text in 'single quotes'");
+    if (kind === "sign" && value === "NULL") this.refuse(token, "compares with NULL, which is never true,", "write IS NULL or IS NOT NULL");
+    return this.expected("a number, TRUE, FALSE, or text in 'single quotes'", token);
+  }
+
+  protected pattern(): Token {
+    this.#limit(++this.#likes, filterLimits.likes, "patterns of LIKE", "use = or IN for some of them");
+    this.#likeBytes += Buffer.byteLength(this.next.value);
+    this.#limit(this.#likeBytes, filterLimits.likeBytes, "bytes in patterns of LIKE", "shorten them");
+    return this.#text();
   }
 
   #likeParts(): number[] {
-    this.#limit(++this.#likes, filterLimits.likes, "patterns of LIKE", "use = or IN for some of them");
-    this.#likeBytes += Buffer.byteLength(this.#next.value);
-    this.#limit(this.#likeBytes, filterLimits.likeBytes, "bytes in patterns of LIKE", "shorten them");
-    const pattern = this.#text();
+    const pattern = this.pattern();
     const escaper = this.#take("ESCAPE") ? this.#text() : undefined;
-    if (escaper !== undefined && [...escaper.value].length !== 1) this.#refuse(escaper, "has an ESCAPE that is not one character", "write ESCAPE '!'");
+    if (escaper !== undefined && [...escaper.value].length !== 1) this.refuse(escaper, "has an ESCAPE that is not one character", "write ESCAPE '!'");
     const parts: number[] = [];
     const characters = [...pattern.value];
     for (let character = characters.shift(); character !== undefined; character = characters.shift()) {
       if (character === escaper?.value) {
         const escaped = characters.shift() ?? "";
         if (!["%", "_", character].includes(escaped))
-          this.#refuse(pattern, `has a pattern in which ${character} escapes nothing`, "put it before %, _ or itself");
+          this.refuse(pattern, `has a pattern in which ${character} escapes nothing`, "put it before %, _ or itself");
         parts.push(...Buffer.from(escaped));
       } else if (character === "%") parts.push(ANY_TEXT);
       else if (character === "_") parts.push(ANY_CHARACTER);
@@ -155,33 +172,36 @@ class Parser {
   }
 
   #text(): Token {
-    const token = this.#next;
-    if (token.kind !== "text") this.#expected("text in 'single quotes'");
+    const token = this.next;
+    if (token.kind !== "text") this.expected("text in 'single quotes'");
     this.#at += 1;
     return token;
   }
 
+  protected advance(): Token {
+    return this.#tokens[this.#at++] as Token;
+  }
+
   #take(sign: string): boolean {
-    const isNext = this.#next.kind === "sign" && this.#next.value === sign;
+    const isNext = this.next.kind === "sign" && this.next.value === sign;
     if (isNext) this.#at += 1;
     return isNext;
   }
 
   #need(sign: string, wanted: string): void {
-    if (!this.#take(sign)) this.#expected(wanted);
+    if (!this.#take(sign)) this.expected(wanted);
   }
 
   #limit(count: number, max: number, what: string, remedy: string): void {
-    if (count > max) this.#refuse(this.#next, `exceeds the limit of ${max} ${what}`, remedy);
+    if (count > max) this.refuse(this.next, `exceeds the limit of ${max} ${what}`, remedy);
   }
 
-  #expected(wanted: string): never {
-    const token = this.#next;
+  protected expected(wanted: string, token = this.next): never {
     const found = this.#source.text.slice(token.start, token.end);
-    return this.#refuse(token, token.kind === "end" ? "is incomplete" : `has an unexpected ${shown(found)}`, `write ${wanted}`);
+    return this.refuse(token, token.kind === "end" ? "is incomplete" : `has an unexpected ${shown(found)}`, `write ${wanted}`);
   }
 
-  #refuse({ start }: Token, problem: string, remedy: string): never {
+  protected refuse({ start }: Token, problem: string, remedy: string): never {
     return refuseText(this.#source, start, problem, remedy);
   }
 }

@@ -1,7 +1,7 @@
 /** The job option that makes a record part of a flow. `FlowLink` in the protocol describes its fields. */
 import { QuireError } from "../errors.js";
 import { KIB, limits, MIB } from "../limits.js";
-import { checkGroupName, checkTopicName } from "../names.js";
+import { checkQueueGroupName, checkTopicName } from "../names.js";
 
 /** What the failure of a child does to its parent. The position of each name is its number in the protocol. */
 export const ON_FAILURE = ["fail", "skip", "hold", "ignore"] as const;
@@ -54,7 +54,7 @@ export const flowLinkBytes = ({ flowId, group, parent, children }: FlowLink): nu
 export function checkFlowLink(link: FlowLink, bytesMax: number = flowLimits.linkBytes): void {
   const { flowId, node, group, parent, children } = link;
   if (!FLOW_ID.test(flowId)) refuse("flow_id", "must have 1 to 64 of the characters A-Z a-z 0-9 _ -; use a random UUID");
-  checkGroupName(group);
+  checkQueueGroupName(group);
   checkRange("node", node, 0, flowLimits.jobs - 1);
   if (children.length > flowLimits.children) refuse("children", `has ${children.length} jobs; the limit is ${flowLimits.children}: add a level of parents`);
   const bytes = flowLinkBytes(link);

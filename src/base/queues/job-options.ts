@@ -7,7 +7,7 @@ import { checkFlowLink, type FlowLink, flowLinkBytes } from "./flow-link.js";
 import { QUEUE_NUMBERS } from "./queue-settings.js";
 
 /** The numbers of `JobIdMode` in the protocol. */
-export const IdMode = { window: 0, unique: 1, replace: 2 } as const;
+export const IdMode = { window: 0, unique: 1, replace: 2, recall: 3 } as const;
 
 /** 0 and the empty text mean that an option is not set. */
 export interface JobOptions {
@@ -95,14 +95,14 @@ export function checkJobOptions(options: JobOptions, nowMs: number, names: JobOp
 
 function checkFeatures(options: JobOptions, names: JobOptionNames): void {
   const { jobId, deduplicateMs, idMode = 0, retryDelayMsMin = 0, retryDelayMsMax = 0, flow } = options;
-  checkRange(names.idMode, idMode, IdMode.replace);
+  checkRange(names.idMode, idMode, IdMode.recall);
   for (const name of ["failuresMax", "retryDelayMsMin", "retryDelayMsMax"] as const) checkRange(names[name], options[name] ?? 0, QUEUE_NUMBERS[name].max);
   if (idMode !== IdMode.window && jobId === "") refuse(names.idMode, `is set without ${names.jobId}; set both`);
   if (idMode !== IdMode.window && deduplicateMs > 0) refuse(names.deduplicateMs, `and ${names.idMode} are both set; set one of them`);
   if (retryDelayMsMax > 0 && retryDelayMsMin > retryDelayMsMax)
     refuse(names.retryDelayMsMin, `is ${retryDelayMsMin}; it must not exceed the longest delay, ${retryDelayMsMax}`);
   if (flow == null) return;
-  if (idMode === IdMode.replace) refuse(names.idMode, "would let a job of a flow replace another job; cancel that job instead");
+  if (idMode >= IdMode.replace) refuse(names.idMode, "would let a job of a flow replace another job; cancel that job instead");
   checkFlowLink(flow);
 }
 

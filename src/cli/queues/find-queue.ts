@@ -1,6 +1,6 @@
 /** Finds the queue group that a command names. */
 import { QuireError } from "../../base/errors.js";
-import { checkGroupName } from "../../base/names.js";
+import { checkQueueGroupName } from "../../base/names.js";
 import type { Queue, QueueDescription, Quire } from "../../client/index.js";
 import { type ConnectionArgs, withQuire } from "../options/connection.js";
 
@@ -19,7 +19,7 @@ const TOPICS_SHOWN_MAX = 10;
 
 /** @throws QuireError INVALID_NAME, GROUP_NOT_FOUND, TOPIC_NOT_FOUND, and INVALID_FIELD if the name is ambiguous */
 export async function findQueue(quire: Quire, { group, topic }: QueueName): Promise<QueueDescription> {
-  checkGroupName(group);
+  checkQueueGroupName(group);
   if (topic !== undefined) return await quire.topic(topic).queue(group).describe();
   const found = await quire.queues({ group });
   if (found.length > 1) {

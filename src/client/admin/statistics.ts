@@ -1,4 +1,4 @@
-import { checkGroupName, checkTopicName } from "../../base/names.js";
+import { checkGroupName, checkQueueGroupName, checkTopicName } from "../../base/names.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { type GetHistoryRequest, GroupOrderCode, QueueOrderCode, TopicOrderCode } from "../../wire/messages/statistics-messages.js";
 import { statisticsService } from "../../wire/services.js";
@@ -109,7 +109,7 @@ function subjectOf(subject: HistorySubject): Init<GetHistoryRequest> {
   if ("kafkaGroup" in subject) return { subject: "kafkaGroup", kafkaGroup: subject.kafkaGroup };
   if ("queue" in subject) {
     checkTopicName(subject.topic);
-    checkGroupName(subject.queue);
+    checkQueueGroupName(subject.queue);
     return { subject: "queue", queue: { topic: subject.topic, group: subject.queue } };
   }
   if ("topic" in subject) {

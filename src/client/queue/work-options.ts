@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import type { Filter } from "../../base/filters/filter.js";
 import { limits, queueLimits } from "../../base/limits.js";
-import { checkGroupName } from "../../base/names.js";
+import { checkQueueGroupName } from "../../base/names.js";
 import { QUEUE_NUMBERS, type QueueSettings } from "../../base/queues/queue-settings.js";
 import { checkFilter } from "../options/filter-option.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
@@ -173,7 +173,7 @@ export function resolveWorkOptions(topic: string, group: string, given: WorkOpti
 /** @throws QuireError INVALID_NAME @internal */
 export function checkQueueName(group: string): void {
   if (typeof group !== "string") throw new QuireError("INVALID_NAME", `the name of a group must be a string, not ${typeof group}`);
-  checkGroupName(group);
+  checkQueueGroupName(group);
 }
 
 /** Returns the settings that the options name. @throws QuireError INVALID_SETTING @internal */

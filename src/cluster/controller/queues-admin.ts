@@ -1,4 +1,5 @@
 import { QUEUES_LEVEL } from "../../base/feature-level.js";
+import { checkQueueGroupNameAtLevel } from "../../base/names.js";
 import { queuesNotEnabled } from "../../base/refusals.js";
 import type { MetadataSections } from "../metadata/metadata-sections.js";
 import type { QueueCommand, QueuesAdmin } from "../queue-info.js";
@@ -11,6 +12,8 @@ export const queuesAdmin = (leader: MetadataLeader, { machine, logger }: Pick<Co
     await leader.check().readIndex();
     const { sections } = machine.state;
     if (sections.featureLevel.level < QUEUES_LEVEL) throw queuesNotEnabled(sections.featureLevel.level);
+    // Not checked when the command is applied, because replicas of all releases must reach the same result.
+    if (command.kind === "configure-queue") checkQueueGroupNameAtLevel(command.name, sections.featureLevel.level);
     const id = unchangedId(command, sections);
     if (id !== undefined) return { id, version: sections.queues.version };
     const change = await leader.propose(command);

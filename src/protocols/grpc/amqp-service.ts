@@ -18,7 +18,7 @@ import { objectFrom, objectMessage, queueMessage } from "../../wire/messages/amq
 import type { Empty, Init } from "../../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { ListPage } from "./list-page.js";
-import { groupName, refuseField, required, topicName } from "./validate.js";
+import { queueGroupName, refuseField, required, topicName } from "./validate.js";
 
 /** An object of a list. Only those on the page become messages. */
 interface Row {
@@ -131,7 +131,7 @@ export async function declareAmqpObject(edge: Edge, { object, attach }: messages
   if (attach === null) await declareObject(edge, parsed, call);
   else if (parsed.kind !== "queue") refuseField("attach", `is set for the kind ${parsed.kind}`, "set it only for a queue");
   else {
-    const [topic, group] = [topicName(attach.topic, "attach.topic"), attach.group === "" ? undefined : groupName(attach.group, "attach.group")];
+    const [topic, group] = [topicName(attach.topic, "attach.topic"), attach.group === "" ? undefined : queueGroupName(attach.group, "attach.group")];
     await declareObject(edge, parsed, call, { topic, group, ownsTopic: attach.ownsTopic });
   }
   return {};

@@ -11,7 +11,7 @@ import type * as messages from "../../wire/messages/backup-messages.js";
 import type { Empty, Init } from "../../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { parseDeadLetter } from "./parse-dead-letter.js";
-import { count, groupName, integer, offsetField, partitionNumber, refuseField, required, topicName } from "./validate.js";
+import { count, integer, offsetField, partitionNumber, queueGroupName, refuseField, required, topicName } from "./validate.js";
 
 export async function pauseCommits(edge: Edge, request: messages.PauseCommitsRequest, context: CallContext): Promise<Init<messages.PauseCommitsResponse>> {
   const pauseMs = integer(request.pauseMs, "pause_ms", 1, backupLimits.pauseMsMax);
@@ -79,7 +79,7 @@ export async function importJobDetails(edge: Edge, request: messages.ImportJobDe
 
 function parseGroups(groups: readonly string[]): string[] {
   count(groups, "groups", 0, limits.groupsPerPartition);
-  return groups.map((group, at) => groupName(group, `groups[${at}]`));
+  return groups.map((group, at) => queueGroupName(group, `groups[${at}]`));
 }
 
 const parsePartition = ({ topic, topicId, partition }: messages.BackupPartition, field: string): CopyTarget => ({

@@ -11,7 +11,7 @@ import type { ReadCopyRequest, ReadCopyResponse, WriteCopyRequest, WriteCopyResp
 import type { Init } from "../../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { parseDeadLetter } from "./parse-dead-letter.js";
-import { count, groupName, integer, integerOr, offsetField, partitionNumber, refuseField, topicName } from "./validate.js";
+import { count, integer, integerOr, offsetField, partitionNumber, queueGroupName, refuseField, topicName } from "./validate.js";
 
 export async function readCopy(edge: Edge, request: ReadCopyRequest, context: CallContext): Promise<Init<ReadCopyResponse>> {
   const read = {
@@ -33,7 +33,7 @@ export async function writeCopy(edge: Edge, request: WriteCopyRequest, context: 
   for (const [i, origin] of origins.entries()) checkId(origin, `origins[${i}]`, 1);
   count(queuePositions, "queue_positions", 0, limits.groupsPerPartition);
   for (const [i, { group, offset, finished }] of queuePositions.entries()) {
-    groupName(group, `queue_positions[${i}].group`);
+    queueGroupName(group, `queue_positions[${i}].group`);
     offsetField(offset, `queue_positions[${i}].offset`);
     if (finished.length % 2 !== 0) refuseField(`queue_positions[${i}].finished`, `has ${finished.length} offsets`, "give two for each range");
     for (const [at, bound] of finished.entries()) integer(bound, `queue_positions[${i}].finished`, finished[at - 1] ?? offset, copyLimits.offset);

@@ -27,7 +27,7 @@ import type {
 import type { Edge } from "./edge.js";
 import { ListPage } from "./list-page.js";
 import { brokerMessage, groupMessage, listedTopics, partitionMessage, problemMessage, queueMessage, topicMessage } from "./statistics-messages.js";
-import { groupName, integerOr, nodeIdField, refuseField, required, topicName } from "./validate.js";
+import { groupName, integerOr, nodeIdField, queueGroupName, refuseField, required, topicName } from "./validate.js";
 
 /** The maximum sizes of the items of lists, without their texts. */
 const TOPIC_BYTES = 120;
@@ -158,7 +158,7 @@ function subjectOf({ view, groups, queues }: Edge, request: GetHistoryRequest): 
       return groupSubject({ name: request.kafkaGroup, begunAfter: KAFKA_BEGUN_AFTER });
     case "queue": {
       const { topic, group } = required(request.queue, "queue");
-      const name = groupName(group, "queue.group");
+      const name = queueGroupName(group, "queue.group");
       const queue = queues.view.groupsOf(topicName(topic, "queue.topic")).find((other) => other.name === name);
       return queue && queueSubject(queue);
     }

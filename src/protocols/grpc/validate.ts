@@ -6,7 +6,7 @@ import { compileFilter, type RecordMatcher } from "../../base/filters/compile-fi
 import { normalFilter } from "../../base/filters/filter.js";
 import { type NodeId, nodeId, type Offset, offset } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
-import { checkGroupName, checkProducerName, checkTopicName } from "../../base/names.js";
+import { checkGroupName, checkProducerName, checkQueueGroupName, checkTopicName } from "../../base/names.js";
 import { Acks, type AcksName } from "../../base/records/record-batch.js";
 import { filtersNotEnabled } from "../../base/refusals.js";
 import type { Position } from "../../broker/data-plane-port.js";
@@ -36,6 +36,9 @@ export const producerName = (name: string, field: string): string => checkedName
 
 /** @throws QuireError INVALID_NAME */
 export const groupName = (name: string, field: string): string => checkedName(name, field, checkGroupName);
+
+/** @throws QuireError INVALID_NAME */
+export const queueGroupName = (name: string, field: string): string => checkedName(name, field, checkQueueGroupName);
 
 const MEMBER_ID = /^[a-z0-9._-]+$/;
 

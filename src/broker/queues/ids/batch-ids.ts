@@ -44,6 +44,8 @@ const unlessEmpty = (values: readonly number[]): readonly number[] | undefined =
 /** Decides what the job ids of one new batch do. Changes nothing, because the batch may still be refused. */
 export class BatchIds {
   readonly added: PlacedId[] = [];
+  /** The offsets of the jobs that the batch recalls. */
+  readonly recalled: number[] = [];
   readonly #partition: LedQueuePartition;
   readonly #groups: IdGroups;
   readonly #placedIds: ReadonlyMap<string, PlacedId>;
@@ -81,6 +83,24 @@ export class BatchIds {
     this.#newest.set(jobId, placed);
     this.added.push(placed);
     return verdict;
+  }
+
+  /** Returns the job as it is stored: a replacement that groups skip like a duplicate. @throws QuireError INVALID_FIELD, and the errors of `judge` */
+  recall(job: IndexedJob): IndexedJob {
+    const { jobId } = job;
+    const { state, topic, partition } = this.#partition;
+    const refusal = (why: string): QuireError =>
+      new QuireError("INVALID_FIELD", `the job ${JSON.stringify(jobId)} of ${topic}/${partition} cannot be recalled, because ${why}`, {
+        details: { field: "job_id" },
+      });
+    if (this.#isOverdue(job)) throw refusal(`the time for its recall ended at ${new Date(job.expiresMs).toISOString()}`);
+    const placed = this.#newest.get(jobId) ?? this.#placedIds.get(jobId);
+    const offset = (placed ?? state.jobIds.find(jobId))?.offset;
+    if (offset === undefined) throw refusal("the partition does not know it");
+    this.#checkOwner(jobId, placed === undefined ? uncommittedOwner(this.#partition, offset) : placed.owner);
+    for (const [id, { leased }] of state.groups) if (leased.has(offset) || this.#groups.get(id)?.leases.granting.has(offset)) throw refusal("a worker has it");
+    this.recalled.push(offset);
+    return { ...job, dueMs: 0, expiresMs: 0, isDuplicate: true, idMode: IdMode.replace, replaces: [offset] };
   }
 
   /** In every cycle of waiting transactions, one waits for a lower producer id. That one gives up. */
@@ -155,7 +175,7 @@ export class BatchIds {
     return history?.mayExpire === false || !this.#isOverdue(namesake);
   }
 
-  #isOverdue({ expiresMs }: Namesake): boolean {
+  #isOverdue({ expiresMs }: Pick<Namesake, "expiresMs">): boolean {
     return expiresMs !== 0 && expiresMs <= this.#nowMs;
   }
 

@@ -85,6 +85,7 @@ export class JobIntake {
       if (options !== null && hasJobFeatures(options)) Object.assign(job, this.#featuresOf(options));
       if (jobId === "") return job;
       if (isTransactional) checkJobFeaturesEnabled(services.view, "job ids in transactions");
+      if (options?.idMode === IdMode.recall) return ids.recall(job);
       const { originalOffset, replaces, skippedBy, rivals } = ids.judge(job);
       job.isDuplicate = originalOffset !== undefined;
       if (originalOffset !== undefined) duplicates.push({ position, originalOffset });
@@ -94,7 +95,7 @@ export class JobIntake {
     this.#checkRoom(jobs, ids.added.length);
     // A worker has the job already, so the lingering grant must precede this batch in the log.
     if (ids.added.some(({ replaces }) => replaces?.some((offset) => this.#isGranting(offset)))) this.#partition.writer.flush();
-    return { recordIndex: this.#encode(batch, jobs, occurrence), duplicates, ...this.#tracking(ids.added) };
+    return { recordIndex: this.#encode(batch, jobs, occurrence), duplicates, ...this.#tracking(ids) };
   }
 
   /** Whether a job may be replaced before a grant that is proposed now. A worker must then get it only after that grant is applied. */
@@ -105,7 +106,7 @@ export class JobIntake {
   /** Returns the duplicates of a batch that is applied already, as far as their originals are still known. */
   duplicatesOf(given: readonly BatchJob[], baseOffset: number): Duplicate[] {
     return given.flatMap(({ position, options }) => {
-      const original = options?.jobId && options.idMode !== IdMode.replace ? this.#partition.state.jobIds.find(options.jobId) : undefined;
+      const original = options?.jobId && (options.idMode ?? 0) < IdMode.replace ? this.#partition.state.jobIds.find(options.jobId) : undefined;
       return original !== undefined && original.offset < baseOffset + position ? { position, originalOffset: original.offset } : [];
     });
   }
@@ -121,15 +122,17 @@ export class JobIntake {
     return false;
   }
 
-  #tracking(added: readonly PlacedId[]): Pick<IndexedBatch, "placed" | "settled"> {
+  #tracking({ added, recalled }: BatchIds): Pick<IndexedBatch, "placed" | "settled"> {
     return {
       placed: () => {
+        for (const offset of recalled) this.#replacing.add(offset);
         for (const id of added) {
           this.#placedIds.set(id.jobId, id);
           if (id.replaces !== undefined) for (const offset of id.replaces) this.#replacing.add(offset);
         }
       },
       settled: () => {
+        for (const offset of recalled) this.#replacing.delete(offset);
         for (const id of added) {
           id.isApplied = true;
           id.previous = undefined;

@@ -12,7 +12,7 @@ import type { Init } from "../../../wire/messages/messages.js";
 import type { JobMessage, JobVerdictMessage, StreamJobsOpen, StreamJobsRequest, StreamJobsResponse } from "../../../wire/messages/queue-messages.js";
 import { toStatus } from "../../../wire/status.js";
 import { type Edge, partRefused } from "../edge.js";
-import { groupName, integer, memberIdField, refuseField, required, topicName } from "../validate.js";
+import { integer, memberIdField, queueGroupName, refuseField, required, topicName } from "../validate.js";
 import { jobsOf, refusalIn } from "./job-messages.js";
 import { parseHeldTokens, parseResults, type TokenSettlement } from "./job-stream-requests.js";
 import { jobToken } from "./job-token.js";
@@ -118,7 +118,7 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
   async #open(open: StreamJobsOpen, first: StreamJobsRequest): Promise<void> {
     const edge = this.#edge;
     const { session } = this.#stream;
-    const [topic, name] = [topicName(open.topic, "open.topic"), groupName(open.group, "open.group")];
+    const [topic, name] = [topicName(open.topic, "open.topic"), queueGroupName(open.group, "open.group")];
     if (open.workerId === "" && open.heldTokens.length > 0) refuseField("open.held_tokens", "is set without worker_id", "use the id of the earlier stream");
     this.workerId = open.workerId === "" ? edge.random.uuid() : memberIdField(open.workerId, "open.worker_id");
     this.leaseMs = leaseMsField(open.leaseMs, "open.lease_ms", queueLimits.leaseMs);

@@ -12,7 +12,7 @@ import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
 import { stepRefusal } from "../security/authorize-step.js";
 import { streamSteps } from "../security/method-table.js";
-import { count, groupName, integer, topicName } from "../validate.js";
+import { count, integer, queueGroupName, topicName } from "../validate.js";
 import { newestQueueNamed, queueNamed } from "./queue-fields.js";
 import { settingsIn } from "./settings-in.js";
 
@@ -30,7 +30,7 @@ export async function configureQueue(
     edge,
     {
       topic: topicName(request.topic, "topic"),
-      name: groupName(request.group, "group"),
+      name: queueGroupName(request.group, "group"),
       create: request.mustExist ? undefined : request.fromLatest ? "latest" : "earliest",
       settings,
     },
@@ -47,7 +47,7 @@ export async function describeQueue(edge: Edge, request: messages.DescribeQueueR
 export async function listQueues(edge: Edge, request: messages.ListQueuesRequest, context: CallContext): Promise<Init<messages.ListQueuesResponse>> {
   const { topic, group } = request;
   if (topic !== "") topicName(topic, "topic");
-  if (group !== "") groupName(group, "group");
+  if (group !== "") queueGroupName(group, "group");
   integer(request.pageSize, "page_size", 0, GROUPS_PER_PAGE);
   const page = new ListPage(request, `${topic} ${group}`);
   checkReady(edge.view);
@@ -62,7 +62,7 @@ export async function listQueues(edge: Edge, request: messages.ListQueuesRequest
 }
 
 export async function deleteQueue(edge: Edge, { topic, group }: messages.DeleteQueueRequest, context: CallContext): Promise<Empty> {
-  await routing.changeQueues(edge, { kind: "delete-queue", topic: topicName(topic, "topic"), name: groupName(group, "group") }, context);
+  await routing.changeQueues(edge, { kind: "delete-queue", topic: topicName(topic, "topic"), name: queueGroupName(group, "group") }, context);
   return {};
 }
 

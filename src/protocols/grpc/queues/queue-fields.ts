@@ -9,7 +9,7 @@ import { catchUpWithTopic } from "../../../routing/newest-topic.js";
 import { findQueue } from "../../../routing/queues/queue-groups.js";
 import { type JobResult, OUTCOMES } from "../../../wire/messages/queue-messages.js";
 import type { Edge } from "../edge.js";
-import { groupName, integer, integerOr, refuseField, topicName } from "../validate.js";
+import { integer, integerOr, queueGroupName, refuseField, topicName } from "../validate.js";
 import { singleResult } from "./result-fields.js";
 
 export interface QueueName {
@@ -18,11 +18,11 @@ export interface QueueName {
 }
 
 export const queueNamed = (edge: Edge, { topic, group }: QueueName, context: CallContext, create?: "earliest"): Promise<QueueGroupInfo> =>
-  findQueue(edge, topicName(topic, "topic"), groupName(group, "group"), context, create);
+  findQueue(edge, topicName(topic, "topic"), queueGroupName(group, "group"), context, create);
 
 /** Like `queueNamed`, for requests about jobs, which must reach the present group of that name and all of its partitions. */
 export async function newestQueueNamed(edge: Edge, name: QueueName, context: CallContext): Promise<QueueGroupInfo> {
-  groupName(name.group, "group");
+  queueGroupName(name.group, "group");
   await catchUpWithTopic(edge, topicName(name.topic, "topic"), context);
   return await queueNamed(edge, name, context);
 }

@@ -1,0 +1,29 @@
+/**
+ * The headers that hold the system properties of a message, as text. Writers of other protocols may set them, for example to tag a record. The broker
+ * therefore trusts none of them, and checks each before a client gets it.
+ */
+export const RocketmqHeader = {
+  id: "rocketmq-message-id",
+  tag: "rocketmq-tag",
+  /** Separated by spaces, or a JSON list if that would be ambiguous. */
+  keys: "rocketmq-keys",
+  bornMs: "rocketmq-born-ms",
+  bornHost: "rocketmq-born-host",
+  traceContext: "rocketmq-trace-context",
+  deliveryMs: "rocketmq-delivery-ms",
+  priority: "rocketmq-priority",
+  /** The user properties that have no header of their own, as a JSON object. */
+  moreProperties: "rocketmq-properties",
+  /** Marks the record of a recall, and has the id of the recalled message. */
+  recalls: "rocketmq-recalls",
+} as const;
+
+/** The names by which SQL filters read system properties. User properties cannot have them. */
+export const SYSTEM_PROPERTIES: ReadonlyMap<string, string> = new Map([
+  ["TAGS", RocketmqHeader.tag],
+  ["KEYS", RocketmqHeader.keys],
+  ["UNIQ_KEY", RocketmqHeader.id],
+  ["BORN_TIMESTAMP", RocketmqHeader.bornMs],
+  ["__BORNHOST", RocketmqHeader.bornHost],
+  ["TIMER_DELIVER_MS", RocketmqHeader.deliveryMs],
+]);
