@@ -83,7 +83,7 @@ async function captureOnce(
   // A handler may have written to a topic or partition that is newer than the first list, such as the topic for the first dead letter.
   const topics = await list();
   const places = topics.flatMap(placesOf);
-  const ends = await calls.capture(places);
+  const ends = await calls.capture(places, { withHalfMessages: true });
   const partitions = [...ends.partitions];
   return {
     topics: topics.map((description) => ({

@@ -1,5 +1,6 @@
 /** Makes a backup: captures the cluster, copies the records that the destination lacks, and writes the manifest. */
 
+import { saveHalfMessages } from "./save-half-messages.js";
 import { sumOf } from "../base/algorithms/sum-of.js";
 import { QuireError } from "../base/errors.js";
 import { MIB } from "../base/limits.js";
@@ -167,12 +168,13 @@ class BackupRun implements CopyRun {
       const compacted = `compaction of ${first.name} has overtaken ${CAPTURES_MAX} captures; raise compactionLagMs of the topic`;
       throw new QuireError("NOT_READY", first.outdatedBy === "compaction" ? compacted : lostJobs);
     } catch (thrown) {
-      if (isLast || !(thrown instanceof QuireError && (thrown.reason === "TOPIC_NOT_FOUND" || thrown.reason === "GROUP_NOT_FOUND"))) throw thrown;
+      if (isLast || !(thrown instanceof QuireError && ["TOPIC_NOT_FOUND", "GROUP_NOT_FOUND", "PRECONDITION_FAILED"].includes(thrown.reason))) throw thrown;
       return undefined;
     }
   }
 
   async #copy({ topics, beganMs }: Capture, amqp: CapturedAmqp): Promise<{ topics: TopicBackup[]; outdated: PartitionCopy[] }> {
+    const halfFiles = await saveHalfMessages(this, topics);
     const schedules = await this.calls.schedules();
     const total = sumOf(topics, ({ partitions }) => sumOf(partitions, ({ startOffset, endOffset }) => endOffset - startOffset));
     this.#offsets = { done: 0, total };
@@ -187,7 +189,8 @@ class BackupRun implements CopyRun {
         ...{ name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs, queues },
         partitions: (copies[at] ?? []).map((copy, n) => {
           const { kafkaGroups = [], details = [] } = partitions[n] ?? {};
-          return { ...(copied.get(copy) as PartitionBackup), kafkaGroups, ...(details.length > 0 && { details }) };
+          const halfMessages = halfFiles.get(chainName(topicId, n));
+          return { ...(copied.get(copy) as PartitionBackup), kafkaGroups, ...(details.length > 0 && { details }), ...(halfMessages && { halfMessages }) };
         }),
         schedules: schedules.filter(({ topic }) => topic === name).map(scheduleBackup),
         ...(amqp.queues.has(name) && { amqpQueues: amqp.queues.get(name) }),

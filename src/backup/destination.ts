@@ -3,7 +3,7 @@ import { decodeChunk, type StoredBatch } from "../client/backup/chunk-codec.js";
 import type { Store } from "../object-store/store.js";
 import { decodeDocument, encodeDocument, sha256 } from "./document.js";
 import { hasJobFeatures, savedTopic } from "./job-features.js";
-import { type Chain, type Chains, type Chunk, type Manifest, type SavedFile, timeOf } from "./manifest.js";
+import { type Chain, type Chains, type Chunk, halfFilesOf, type Manifest, type SavedFile, timeOf } from "./manifest.js";
 
 const OWNER = "cluster.jsonl";
 const UNFINISHED = "backups/unfinished.jsonl";
@@ -60,7 +60,7 @@ export class Destination {
         hasHidden,
         hasAmqp: manifest.amqp !== undefined,
         hasMqtt: manifest.mqtt !== undefined,
-        hasJobFeatures: manifest.topics.map(savedTopic).some(hasJobFeatures),
+        hasJobFeatures: manifest.topics.map(savedTopic).some(hasJobFeatures) || manifest.topics.flatMap(halfFilesOf).length > 0,
       }),
     );
     await this.store.delete(UNFINISHED);

@@ -71,6 +71,8 @@ export interface PartitionBackup {
   readonly kafkaGroups?: readonly GroupOffset[];
   /** In the order in which they must be imported. From format 5 on. */
   readonly details?: readonly DetailsFile[];
+  /** The pages of the half messages that were undecided or dead at `endOffset`. From format 5 on. */
+  readonly halfMessages?: readonly SavedFile[] | undefined;
 }
 
 export interface QueueBackup extends Pick<RawQueue, "group" | "settings"> {
@@ -177,6 +179,11 @@ export const detailsKey = ({ bytes, sha256 }: SavedFile): string => chunkKey("jo
 export const detailsFilesOf = ({ partitions }: { readonly partitions: readonly Pick<PartitionBackup, "details">[] }): DetailsFile[] =>
   partitions.flatMap(({ details = [] }) => details);
 
+export const halfKey = ({ bytes, sha256 }: SavedFile): string => chunkKey("half", { from: 0, to: bytes, sha256 });
+
+export const halfFilesOf = ({ partitions }: { readonly partitions: readonly Pick<PartitionBackup, "halfMessages">[] }): SavedFile[] =>
+  partitions.flatMap(({ halfMessages = [] }) => halfMessages);
+
 export const mqttFilesOf = (topics: readonly MqttTopicBackup[] = [], coordinators: Iterable<CoordinatorBackup> = []): SavedFile[] =>
   [...topics.flatMap(({ retained }) => retained), ...coordinators].flatMap(({ files }) => files);
 
@@ -187,6 +194,7 @@ export const filesOf = ({ topics, mqtt }: Manifest): Map<string, SavedFile> =>
       partitions.flatMap((partition, at) => chunksOf(partition).map((chunk) => [chunkKey(chainName(topicId, at), chunk), chunk] as const)),
     ),
     ...topics.flatMap(detailsFilesOf).map((file) => [detailsKey(file), file] as const),
+    ...topics.flatMap(halfFilesOf).map((file) => [halfKey(file), file] as const),
     ...mqttFilesOf(mqtt?.topics, mqtt?.coordinators).map((file) => [mqttKey(file), file] as const),
   ]);
 

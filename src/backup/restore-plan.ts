@@ -4,7 +4,7 @@ import { sumOf } from "../base/algorithms/sum-of.js";
 import { settingsForCopy } from "../base/amqp/copy-settings.js";
 import { keyOfName } from "../base/amqp/descriptions.js";
 import { QuireError } from "../base/errors.js";
-import { AMQP_LEVEL, FILTERS_LEVEL, JOB_FEATURES_LEVEL, KAFKA_LEVEL, MQTT_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
+import { AMQP_LEVEL, FILTERS_LEVEL, JOB_FEATURES_LEVEL, KAFKA_LEVEL, MQTT_LEVEL, ROCKETMQ_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
 import { checkTopicName } from "../base/names.js";
 import { RESTORE_ORIGIN_PREFIX } from "../base/records/copied-batch.js";
 import { jobFeaturesNotEnabled } from "../base/refusals.js";
@@ -14,7 +14,7 @@ import { sha256 } from "./document.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { cutFlowWarnings, hasFeaturesInGroups, hasFeaturesInRecords } from "./job-features.js";
 import { kafkaGroupsOf, kafkaGroupText } from "./kafka-offsets.js";
-import { type AccessBackup, chainName, chunkKey, detailsFilesOf, detailsKey, mqttFilesOf, mqttKey, type SavedFile } from "./manifest.js";
+import { type AccessBackup, chainName, chunkKey, detailsFilesOf, detailsKey, halfFilesOf, halfKey, mqttFilesOf, mqttKey, type SavedFile } from "./manifest.js";
 import { Milestone } from "./milestones.js";
 import { namePatterns } from "./name-patterns.js";
 import { hasMqtt, type MqttPlan, planMqtt } from "./plan-mqtt.js";
@@ -103,6 +103,9 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   await checkFilters(quire, topics);
   await checkJobFeatures(quire, topics);
   for (const file of topics.flatMap(({ source }) => detailsFilesOf(source))) checkFile(detailsKey(file), file);
+  const halfFiles = topics.flatMap(({ source }) => halfFilesOf(source));
+  if (halfFiles.length > 0) await checkLevel(quire, ROCKETMQ_LEVEL, "the backup has half messages, which need");
+  for (const file of halfFiles) checkFile(halfKey(file), file);
   const warnings = cutFlowWarnings(sources);
   const needsAccess = choices.access && choices.topics.length === 0 && !topics.some(({ milestones }) => milestones.includes(Milestone.access));
   const amqp = await amqpToRestore(quire, point, topics, choices);
@@ -151,7 +154,7 @@ const withoutGroups = (topic: TopicPoint): TopicPoint => ({
   queues: [],
   amqpQueues: [],
   schedules: [],
-  partitions: topic.partitions.map((partition) => ({ ...partition, groups: [], kafkaGroups: [], details: [] })),
+  partitions: topic.partitions.map((partition) => ({ ...partition, groups: [], kafkaGroups: [], details: [], halfMessages: [] })),
 });
 
 /** With fewer replicas, the quorums become majorities. */

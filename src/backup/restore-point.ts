@@ -22,7 +22,7 @@ export interface PointChunk extends Chunk {
   readonly usedTo?: number;
 }
 
-export interface PartitionPoint extends Pick<PartitionBackup, "startOffset" | "endOffset" | "carried" | "groups" | "kafkaGroups" | "details"> {
+export interface PartitionPoint extends Pick<PartitionBackup, "startOffset" | "endOffset" | "carried" | "groups" | "kafkaGroups" | "details" | "halfMessages"> {
   /** They may overlap, and reach beyond `endOffset`. */
   readonly chunks: readonly PointChunk[];
   readonly omitted: readonly Range[];
@@ -76,7 +76,9 @@ export async function pointAt(destination: Destination, timeMs: number): Promise
     for (const [at, partition] of topic.partitions.entries()) {
       const [chain, saved] = [chainName(topic.topicId, at), before?.partitions[at]];
       const endOffset = await scan.endOf(chain, partition, saved?.endOffset ?? 0);
-      partitions.push(joined(saved && { ...saved, open: await withoutCarried(destination, chain, saved.open, partition) }, partition, endOffset));
+      const point = joined(saved && { ...saved, open: await withoutCarried(destination, chain, saved.open, partition) }, partition, endOffset);
+      // The half messages of the earlier backup may be among the added records.
+      partitions.push({ ...point, halfMessages: partition.halfMessages });
     }
     if (before !== undefined || topic.createdMs <= timeMs) topics.set(topic.name, topicAt(before, topic, partitions));
   }

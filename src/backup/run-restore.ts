@@ -12,7 +12,7 @@ import type { Destination } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { linkNames } from "./job-features.js";
 import { restoreKafkaOffsets } from "./kafka-offsets.js";
-import { chainName, detailsKey, type QueueBackup } from "./manifest.js";
+import { chainName, detailsKey, halfKey, type QueueBackup } from "./manifest.js";
 import { addMilestone, Milestone } from "./milestones.js";
 import { restorableJobs } from "./restorable-jobs.js";
 import { restoreAccess } from "./restore-access.js";
@@ -57,6 +57,7 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
   await restoreKafkaOffsets(calls, plan.topics, signal);
   if (plan.mqtt !== undefined) for (const warning of await restoreMqtt(quire, destination, plan.mqtt, signal)) onWarning?.(warning);
   if (plan.amqp !== undefined) await restoreAmqp(quire, plan.amqp, signal);
+  await forEachLimited(topics, PARTITIONS_AT_ONCE, (topic) => topic.addHalfMessages({ destination, signal }));
   const schedules = plan.topics.some(({ source }) => source.schedules.length > 0) ? await calls.schedules() : [];
   for (const topic of topics) {
     await topic.addSchedules(schedules, signal);
@@ -159,6 +160,19 @@ class TopicRestore {
         await this.#calls.importDetails({ topic, topicId: "", partition }, { ...file, details }, groups, this.#plan.rename);
       }
     });
+  }
+
+  /** The topic must have its records, because a producer may commit a message at once, which ends the copy. */
+  async addHalfMessages({ destination, signal }: Pick<RestoreRun, "destination" | "signal">): Promise<void> {
+    const { name: topic, source } = this.planned;
+    const { laterBackup, timeMs } = this.#plan.point;
+    for (const [partition, { halfMessages = [] }] of source.partitions.entries()) {
+      for (const [number, file] of halfMessages.entries()) {
+        signal.throwIfAborted();
+        const page = await destination.content(halfKey(file), file);
+        await this.#calls.restoreHalfMessages({ topic, topicId: "", partition }, { page, number, untilMs: laterBackup === undefined ? 0 : timeMs });
+      }
+    }
   }
 
   /** Leaves the offsets alone that a group has already, so that a repeated restore moves no group back. */

@@ -141,7 +141,7 @@ export class LocalDataPlane implements DataPlane {
     this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
     this.#writeCopy = { ...this.#produce, view, queues: this.queues };
     this.halfMessages = new LocalHalfMessages({ ...options, ...shared, checkRoom: (at, bytes, replica) => checkRoom(this.#produce, at, bytes, replica) });
-    this.backup = new LocalBackup({ ...this.#fetch, records: options.records, view, groups, queues: this.queues });
+    this.backup = new LocalBackup({ ...this.#fetch, records: options.records, view, groups, queues: this.queues, halfMessages: this.halfMessages });
     const uncounted = { ...this.#fetch, reads: new ReadMetrics({ ...options, metrics: noOpMetrics }) };
     this.retained = {
       ...this.#confirm,

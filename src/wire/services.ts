@@ -105,6 +105,8 @@ export type BackupService = {
   readonly RestoreJobs: UnaryMethod<backup.RestoreJobsRequest, messages.Empty>;
   readonly ExportJobDetails: UnaryMethod<backup.ExportJobDetailsRequest, backup.ExportJobDetailsResponse>;
   readonly ImportJobDetails: UnaryMethod<backup.ImportJobDetailsRequest, messages.Empty>;
+  readonly ExportHalfMessages: UnaryMethod<backup.ExportHalfMessagesRequest, backup.ExportHalfMessagesResponse>;
+  readonly RestoreHalfMessages: UnaryMethod<backup.RestoreHalfMessagesRequest, messages.Empty>;
   readonly ListMqttSources: UnaryMethod<backup.ListMqttSourcesRequest, backup.ListMqttSourcesResponse>;
   readonly ExportMqttRetained: UnaryMethod<backup.ExportMqttRetainedRequest, backup.ExportMqttRetainedResponse>;
   readonly RestoreMqttRetained: UnaryMethod<backup.RestoreMqttRetainedRequest, backup.RestoreMqttRetainedResponse>;

@@ -28,6 +28,8 @@ const dataExamples = (namedId: number): Example[] => [
   ["BackupService.CaptureJobs", { queueId: 1 }, ["describe group mailer", "read topic shop"]],
   ["BackupService.ExportBatches", { partition: { topic } }, ["read topic shop"]],
   ["BackupService.RestoreJobs", { queueId: 1 }, onQueue("delete")],
+  ["BackupService.ExportHalfMessages", { partition: { topic } }, ["read topic shop"]],
+  ["BackupService.RestoreHalfMessages", { partition: { topic } }, ["write topic shop", "alter topic shop"]],
   ["BackupService.ExportJobDetails", { partition: { topic }, groups: ["mailer"] }, ["read topic shop", "describe group mailer"]],
   ["BackupService.ImportJobDetails", { partition: { topic }, groups: ["mailer"] }, ["write topic shop", "alter topic shop", "alter group mailer"]],
   ["BackupService.ListMqttSources", {}, []],

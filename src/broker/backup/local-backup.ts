@@ -1,3 +1,6 @@
+import { decodeHalfPage, type HalfCapturePage, HalfCaptures } from "./half-captures.js";
+import { CopyState } from "../copies/state/copy-state.js";
+import type { LocalHalfMessages } from "../half-messages/local-half-messages.js";
 import { QuireError } from "../../base/errors.js";
 import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
 import { backupLimits } from "../../base/limits.js";
@@ -29,6 +32,7 @@ export interface BackupOptions extends ConfirmOptions, CursorOptions, RestOption
   readonly view: ClusterView;
   readonly groups: GroupsView;
   readonly queues: Pick<LocalQueues, "dispatcher" | "led" | "view">;
+  readonly halfMessages: LocalHalfMessages;
 }
 
 export interface CapturedPartition {
@@ -40,24 +44,29 @@ export interface CapturedPartition {
   readonly hasCarriedRecords: boolean;
   readonly hasHiddenJobs: boolean;
   readonly hasJobDetails?: boolean;
+  readonly halfCapture?: number;
 }
 
 /** Answers backups and restores for the partitions that this broker leads. backup.proto describes the requests. */
 export class LocalBackup {
   readonly #options: BackupOptions;
+  readonly #halfCaptures: HalfCaptures;
 
   constructor(options: BackupOptions) {
     this.#options = options;
+    this.#halfCaptures = new HalfCaptures(options.deadlines);
   }
 
-  async capture(at: CopyTarget): Promise<CapturedPartition> {
+  async capture(at: CopyTarget, { withHalfMessages = false } = {}): Promise<CapturedPartition> {
     const replica = await this.#confirmed(at);
     const transactions = findState(replica, OpenTransactions);
     const startOffset = earliestOffset(replica);
     const isNeeded = ({ from, to }: { from: number; to: number }): boolean => (findState(replica, QueueState)?.nextNeeded(from) ?? to) < to;
     const hasJobs = (findState(replica, QueueState) ?? findState(replica, FlowState)) !== undefined;
     const ranges = [...(transactions?.all.values() ?? [])].flatMap((transaction) => transaction.ranges);
+    const halfCapture = withHalfMessages ? this.#halfCaptures.keep(replica) : 0;
     return {
+      ...(halfCapture > 0 && { halfCapture }),
       startOffset,
       endOffset: replica.highWatermark,
       open: ranges.map(([from, to]) => ({ from, to })).sort((a, b) => a.from - b.from),
@@ -114,6 +123,19 @@ export class LocalBackup {
       throw new QuireError("NOT_READY", message, { details: { group }, retryAfterMs: 100 });
     });
     await importDetails(queues.led(at), dispatchers, request);
+  }
+
+  async exportHalfMessages(at: CopyTarget, capture: number, position: number): Promise<HalfCapturePage> {
+    return this.#halfCaptures.page(await this.#confirmed(at), capture, position);
+  }
+
+  async restoreHalfMessages(at: CopyTarget, { page, number, untilMs }: { page: Buffer; number: number; untilMs: number }): Promise<void> {
+    const { topic, partition } = at;
+    if (!findState(await this.#confirmed(at), CopyState)?.origins.length) {
+      throw new QuireError("NOT_A_COPY", `${topic}/${partition} is not a copy; restore its records first`, { details: { topic, partition } });
+    }
+    const messages = decodeHalfPage(page, partition, this.#options.records).filter(({ storedMs }) => untilMs === 0 || storedMs <= untilMs);
+    await this.#options.halfMessages.at(at).restore(number, messages);
   }
 
   async #confirmed(at: CopyTarget): Promise<Replica> {

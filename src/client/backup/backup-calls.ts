@@ -102,12 +102,12 @@ export class BackupCalls {
   }
 
   /** Returns the state of each partition, and a cluster time after all of them. Each broker gets one request at a time. */
-  async capture(places: readonly BackupPartition[]): Promise<{ readonly partitions: readonly CapturedPartition[]; readonly timeMs: number }> {
+  async capture(places: readonly BackupPartition[], { withHalfMessages = false } = {}): Promise<{ readonly partitions: readonly CapturedPartition[]; readonly timeMs: number }> {
     const partitions: CapturedPartition[] = [];
     let timeMs = 0;
     const askLeader = async (positions: number[]): Promise<void> => {
       while (positions.length > 0) {
-        const answer = await this.#captureFirst(positions.slice(0, this.#partitionsAtOnce).map((at) => places[at] as BackupPartition));
+        const answer = await this.#captureFirst(positions.slice(0, this.#partitionsAtOnce).map((at) => places[at] as BackupPartition), withHalfMessages);
         for (const partition of answer.partitions) partitions[positions.shift() as number] = partition;
         timeMs = Math.max(timeMs, answer.timeMs);
       }
@@ -146,6 +146,19 @@ export class BackupCalls {
 
   async restoreJobs({ id: queueId, topic }: Pick<RawQueue, "id" | "topic">, partition: number, jobs: FinishedJobs): Promise<void> {
     await this.#leaders.transfer({ topic, partition }, backupService.RestoreJobs, { queueId, partition, ...jobs });
+  }
+
+  async *exportHalfMessages(partition: BackupPartition, capture: number): AsyncGenerator<Buffer> {
+    for (let position = 0; ; ) {
+      const { page, nextPosition } = await this.#leaders.transfer(partition, backupService.ExportHalfMessages, { partition, capture, position });
+      yield page;
+      if (nextPosition === 0) return;
+      position = nextPosition;
+    }
+  }
+
+  async restoreHalfMessages(partition: BackupPartition, page: { readonly page: Buffer; readonly number: number; readonly untilMs: number }): Promise<void> {
+    await this.#leaders.transfer(partition, backupService.RestoreHalfMessages, { partition, ...page });
   }
 
   /** Returns the pages of one pass. */
@@ -251,13 +264,13 @@ export class BackupCalls {
   }
 
   /** Captures as many of the first partitions as fit into a response. They must have the same leader. */
-  async #captureFirst(partitions: readonly BackupPartition[]): Promise<CapturePartitionsResponse> {
+  async #captureFirst(partitions: readonly BackupPartition[], withHalfMessages: boolean): Promise<CapturePartitionsResponse> {
     try {
-      return await this.#leaders.once(partitions[0] as BackupPartition, backupService.CapturePartitions, { partitions });
+      return await this.#leaders.once(partitions[0] as BackupPartition, backupService.CapturePartitions, { partitions, withHalfMessages });
     } catch (thrown) {
       if (partitions.length === 1 || !(thrown instanceof QuireError && isGrpcLimit(thrown))) throw thrown;
       this.#partitionsAtOnce = Math.ceil(partitions.length / 2);
-      return await this.#captureFirst(partitions.slice(0, this.#partitionsAtOnce));
+      return await this.#captureFirst(partitions.slice(0, this.#partitionsAtOnce), withHalfMessages);
     }
   }
 

@@ -32,7 +32,7 @@ export async function capturePartitions(
   count(request.partitions, "partitions", 1, backupLimits.partitionsAtOnce);
   const wanted = request.partitions.map((each, at) => parsePartition(each, `partitions[${at}]`));
   checkLevel(edge);
-  const captured = await Promise.all(wanted.map((at) => edge.dataPlane.backup.capture(at)));
+  const captured = await Promise.all(wanted.map((at) => edge.dataPlane.backup.capture(at, request)));
   const partitions = captured.map((each) => ({ ...each, groups: each.groups.filter(({ group }) => maySee(context, "group", group)) }));
   return { partitions, timeMs: Math.ceil(edge.time.now().latestMs) };
 }
@@ -74,6 +74,21 @@ export async function importJobDetails(edge: Edge, request: messages.ImportJobDe
   const write = { groups: parseGroups(request.groups), page: decodeDetails(request.details), renames };
   checkJobFeaturesEnabled(edge.view, "job details");
   await edge.dataPlane.backup.importDetails(at, write);
+  return {};
+}
+
+export async function exportHalfMessages(edge: Edge, request: messages.ExportHalfMessagesRequest): Promise<Init<messages.ExportHalfMessagesResponse>> {
+  const at = parsePartition(required(request.partition, "partition"), "partition");
+  const [capture, position] = [offsetField(request.capture, "capture"), offsetField(request.position, "position")];
+  checkJobFeaturesEnabled(edge.view, "half messages");
+  return await edge.dataPlane.backup.exportHalfMessages(at, capture, position);
+}
+
+export async function restoreHalfMessages(edge: Edge, request: messages.RestoreHalfMessagesRequest): Promise<Empty> {
+  const at = parsePartition(required(request.partition, "partition"), "partition");
+  const write = { page: request.page, number: offsetField(request.number, "number"), untilMs: integer(request.untilMs, "until_ms", 0, limits.timestampMsMax) };
+  checkJobFeaturesEnabled(edge.view, "half messages");
+  await edge.dataPlane.backup.restoreHalfMessages(at, write);
   return {};
 }
 

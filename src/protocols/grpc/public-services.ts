@@ -243,6 +243,8 @@ export function addBackupService(server: Pick<RpcServer, "addService">, edge: Ed
     RestoreJobs: writes(APPEND_MS, backup.restoreJobs),
     ExportJobDetails: reads(APPEND_MS, backup.exportJobDetails),
     ImportJobDetails: writes(APPEND_MS, backup.importJobDetails),
+    ExportHalfMessages: reads(APPEND_MS, backup.exportHalfMessages),
+    RestoreHalfMessages: writes(APPEND_MS, backup.restoreHalfMessages),
     ListMqttSources: reads(ADMIN_MS, mqttBackup.listSources),
     ExportMqttRetained: reads(ADMIN_MS, mqttBackup.exportRetained),
     RestoreMqttRetained: writes(ADMIN_MS, mqttBackup.restoreRetained),

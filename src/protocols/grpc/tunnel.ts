@@ -38,6 +38,8 @@ const METHODS: ReadonlyMap<string, Method> = new Map(
     backupService.RestoreJobs,
     backupService.ExportJobDetails,
     backupService.ImportJobDetails,
+    backupService.ExportHalfMessages,
+    backupService.RestoreHalfMessages,
   ].map((method) => [method.path, method as unknown as Method]),
 );
 

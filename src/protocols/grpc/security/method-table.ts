@@ -184,7 +184,7 @@ const BackupService = {
   PauseCommits: { ...altersCluster, change: whole },
   ResumeCommits: { ...altersCluster, change: () => ({}) },
   // The handler leaves out the groups that the user may not see.
-  CapturePartitions: { needs: ({ partitions }) => partitions.map(({ topic }) => onTopic("describe", topic)) },
+  CapturePartitions: { needs: ({ partitions, withHalfMessages }) => partitions.map(({ topic }) => onTopic(withHalfMessages ? "read" : "describe", topic)) },
   CaptureJobs: { needs: ({ queueId }, lookup) => toListJobs(queueOf(lookup, queueId)) },
   ExportBatches: { needs: ({ partition }) => [onTopic("read", partition?.topic ?? "")] },
   ExportJobDetails: { needs: ({ partition, groups }) => [onTopic("read", partition?.topic ?? ""), ...groups.map((group) => onGroup("describe", group))] },
@@ -195,6 +195,8 @@ const BackupService = {
       ...groups.map((group) => onGroup("alter", group)),
     ],
   },
+  ExportHalfMessages: { needs: ({ partition }) => [onTopic("read", partition?.topic ?? "")] },
+  RestoreHalfMessages: { needs: ({ partition: at }) => [onTopic("write", at?.topic ?? ""), onTopic("alter", at?.topic ?? "")] },
   RestoreJobs: { needs: ({ queueId }, lookup) => onQueue("delete", queueOf(lookup, queueId)), change: ({ queueId, partition }) => ({ queueId, partition }) },
   // The handler leaves out the topics that the user may not see.
   ListMqttSources: { needs: ({ withCoordinators }) => (withCoordinators ? [onCluster("describe")] : []) },

@@ -7,6 +7,7 @@ import { bytesOfRecords } from "../../../security/quotas/bytes-of-records.js";
 import type { Usage } from "../../../security/quotas/meter.js";
 import type {
   ExportBatchesResponse,
+ExportHalfMessagesResponse, RestoreHalfMessagesRequest,
   ExportJobDetailsResponse,
   ExportMqttRetainedResponse,
   ImportJobDetailsRequest,
@@ -60,6 +61,12 @@ const USAGES: Readonly<Record<string, MethodUsage>> = {
     pacesResponse: true,
   },
   [backupService.ImportJobDetails.path]: { request: ({ details }: ImportJobDetailsRequest) => write({ records: 0, bytes: details.length }) },
+  [backupService.ExportHalfMessages.path]: {
+    request: () => READ,
+    response: ({ page }: Init<ExportHalfMessagesResponse>) => ({ records: 0, bytes: page?.length ?? 0 }),
+    pacesResponse: true,
+  },
+  [backupService.RestoreHalfMessages.path]: { request: ({ page }: RestoreHalfMessagesRequest) => write({ records: 0, bytes: page.length }) },
   [backupService.ExportMqttRetained.path]: {
     request: () => READ,
     response: ({ records, recordCount = 0 }: Init<ExportMqttRetainedResponse>) => ({ records: recordCount, bytes: records?.length ?? 0 }),
