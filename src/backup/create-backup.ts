@@ -1,6 +1,5 @@
 /** Makes a backup: captures the cluster, copies the records that the destination lacks, and writes the manifest. */
 
-import { saveHalfMessages } from "./save-half-messages.js";
 import { sumOf } from "../base/algorithms/sum-of.js";
 import { QuireError } from "../base/errors.js";
 import { MIB } from "../base/limits.js";
@@ -28,6 +27,7 @@ import {
 } from "./manifest.js";
 import { namePatterns } from "./name-patterns.js";
 import { type CopyRun, PartitionCopy } from "./partition-copy.js";
+import { saveHalfMessages } from "./save-half-messages.js";
 import { UnfinishedJobs } from "./unfinished-jobs.js";
 import { withLock } from "./with-lock.js";
 

@@ -167,6 +167,14 @@ export const settings = {
       doc: "Web pages that may use MQTT without a password or token, beside those on `localhost` and on the broker's host. `*`: all.",
     }),
     "rocketmq.autoCreateTopics": yesOrNo({ default: false, doc: "Whether a missing topic is created when a RocketMQ client asks for its route." }),
+    "rocketmq.transactionCheckAfterMs": duration({
+      default: 60 * SECOND_MS,
+      min: 0,
+      max: 7 * DAY_MS,
+      doc: "Time after which a producer is first asked about an undecided half message, unless the message has its own.",
+    }),
+    "rocketmq.transactionCheckIntervalMs": duration({ default: 60 * SECOND_MS, min: 100, max: 7 * DAY_MS, doc: "Time between two checks of a half message." }),
+    "rocketmq.transactionChecksMax": integer({ default: 15, min: 1, max: 100_000, doc: "Number of checks after which an undecided half message is dead." }),
   }),
 
   "tls.certFile": file("PEM file with this broker's certificate. With it, all ports use TLS. The files are reloaded when they change."),

@@ -42,7 +42,14 @@ const SILENT_MS_MAX = 1_000;
 /** A call that fails with one of these error reasons counts as unanswered. */
 const UNANSWERED: ReadonlySet<string> = new Set(["BROKER_UNREACHABLE", "DEADLINE", "CANCELLED"]);
 const LARGE_RESPONSES: ReadonlySet<string> = new Set(
-  [fetchService.Fetch, copyService.ReadCopy, backupService.ExportBatches, backupService.CaptureJobs, backupService.ExportJobDetails, backupService.ExportHalfMessages].map(({ path }) => path),
+  [
+    fetchService.Fetch,
+    copyService.ReadCopy,
+    backupService.ExportBatches,
+    backupService.CaptureJobs,
+    backupService.ExportJobDetails,
+    backupService.ExportHalfMessages,
+  ].map(({ path }) => path),
 );
 
 /**

@@ -106,7 +106,7 @@ async function createMqttListener({ port, sockets, routing }: ListenerParts, { c
 async function createRocketmqListener(parts: ListenerParts, { config, transport }: BrokerContext, { guards }: BrokerParts): Promise<Listener> {
   const { rocketmqListener } = await import("../protocols/rocketmq/rocketmq-listener.js");
   const limits = { streamsMax: config.streams.perBrokerMax, unaryCallsMax: config.streams.perBrokerMax };
-  const settings = { autoCreateTopics: config.rocketmq.autoCreateTopics, recordBytesMax: config.produce.recordBytesMax };
+  const settings = { ...config.rocketmq, recordBytesMax: config.produce.recordBytesMax };
   return rocketmqListener({ ...parts, guards, limits, createServer: transport.listenerServer(parts.port.name) }, settings);
 }
 

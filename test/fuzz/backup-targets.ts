@@ -3,7 +3,10 @@
 import { decodeDocument, encodeDocument } from "../../src/backup/document.js";
 import { decodeCursor, encodeCursor } from "../../src/broker/backup/details/details-cursor.js";
 import { decodeDetails, encodeDetails } from "../../src/broker/backup/details/details-page.js";
+import { decodeHalfPage } from "../../src/broker/backup/half-captures.js";
 import { checkPage } from "../../src/broker/mqtt/sessions/backup/saved-rows.js";
+import { recordCodec } from "../../src/node/record-codec.js";
+import { halfMessage } from "../support/half-message.js";
 import { DETAILS } from "../support/job-details.js";
 import { SAVED_ROWS } from "../support/mqtt/saved-rows.js";
 import type { Target } from "./target.js";
@@ -22,6 +25,12 @@ export const backupTargets: readonly Target[] = [
       checkPage(bytes.toString(), () => true);
       return bytes;
     },
+    refusals: ["INVALID_FIELD"],
+  },
+  {
+    name: "a page of half messages",
+    valid: () => [Buffer.from(JSON.stringify([halfMessage(1)]))],
+    parse: (bytes) => decodeHalfPage(bytes, 0, recordCodec),
     refusals: ["INVALID_FIELD"],
   },
   { name: "a page of job details", valid: () => [encodeDetails(DETAILS)], parse: decodeDetails, refusals: ["INVALID_FIELD", "UNSUPPORTED"] },

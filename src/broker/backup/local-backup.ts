@@ -1,6 +1,3 @@
-import { decodeHalfPage, type HalfCapturePage, HalfCaptures } from "./half-captures.js";
-import { CopyState } from "../copies/state/copy-state.js";
-import type { LocalHalfMessages } from "../half-messages/local-half-messages.js";
 import { QuireError } from "../../base/errors.js";
 import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
 import { backupLimits } from "../../base/limits.js";
@@ -12,8 +9,10 @@ import { ChunkDirectory } from "../compaction/chunk-directory.js";
 import { copiedPartition } from "../copies/copied-partition.js";
 import type { CopyTarget } from "../copies/copies-port.js";
 import type { RestOptions } from "../copies/read-copy.js";
+import { CopyState } from "../copies/state/copy-state.js";
 import { GroupOffsetTable } from "../group-offsets/group-offset-table.js";
 import { isDeletedGroup } from "../group-offsets/group-owners.js";
+import type { LocalHalfMessages } from "../half-messages/local-half-messages.js";
 import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
 import { findState } from "../partition/partition-state.js";
 import { FlowState } from "../queues/flows/flow-state.js";
@@ -27,6 +26,7 @@ import { type DetailsRead, type ExportedDetails, exportDetails, hasJobDetails } 
 import { type DetailsWrite, importDetails } from "./details/import-details.js";
 import { type Exported, type ExportRange, exportCarried, exportLog } from "./export-batches.js";
 import { finishedJobs } from "./finished-jobs.js";
+import { decodeHalfPage, type HalfCapturePage, HalfCaptures } from "./half-captures.js";
 
 export interface BackupOptions extends ConfirmOptions, CursorOptions, RestOptions {
   readonly view: ClusterView;

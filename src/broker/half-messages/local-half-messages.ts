@@ -3,11 +3,11 @@ import type { ReplicaSetId } from "../../base/ids.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import type { ClusterView, TopicPartition } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
-import type { RecordCodec } from "../formats/record-codec.js";
+import type { DecodedRecord, RecordCodec } from "../formats/record-codec.js";
 import { confirm } from "../partition/confirm-read.js";
 import { findState } from "../partition/partition-state.js";
 import { HalfLeader, type HalfServices, halfLimitReached } from "./half-leader.js";
-import { type AskProducers, type HalfReport, type HalfSelection, halfLimits, type ListedHalfMessage } from "./half-messages-port.js";
+import { type AskProducers, type HalfMessage, type HalfReport, type HalfSelection, halfLimits, type ListedHalfMessage } from "./half-messages-port.js";
 import { HalfState } from "./half-state.js";
 
 interface HalfOptions extends HalfServices {
@@ -51,9 +51,13 @@ export class LocalHalfMessages {
       .sort((a, b) => (a.transactionId < b.transactionId ? -1 : 1))
       .slice(0, countMax)
       .map(({ record, ...message }) => {
-        const { value = Buffer.alloc(0) } = this.#options.records.decode(Buffer.from(record, "base64"));
+        const { value = Buffer.alloc(0) } = this.recordOf({ record });
         return { ...message, partition: at.partition, valueBytes: value.length, preview: value.toString("base64", 0, halfLimits.previewBytes) };
       });
+  }
+
+  recordOf({ record }: Pick<HalfMessage, "record">): DecodedRecord {
+    return this.#options.records.decode(Buffer.from(record, "base64"));
   }
 
   /** Has an item for each led partition with half messages. */

@@ -102,12 +102,18 @@ export class BackupCalls {
   }
 
   /** Returns the state of each partition, and a cluster time after all of them. Each broker gets one request at a time. */
-  async capture(places: readonly BackupPartition[], { withHalfMessages = false } = {}): Promise<{ readonly partitions: readonly CapturedPartition[]; readonly timeMs: number }> {
+  async capture(
+    places: readonly BackupPartition[],
+    { withHalfMessages = false } = {},
+  ): Promise<{ readonly partitions: readonly CapturedPartition[]; readonly timeMs: number }> {
     const partitions: CapturedPartition[] = [];
     let timeMs = 0;
     const askLeader = async (positions: number[]): Promise<void> => {
       while (positions.length > 0) {
-        const answer = await this.#captureFirst(positions.slice(0, this.#partitionsAtOnce).map((at) => places[at] as BackupPartition), withHalfMessages);
+        const answer = await this.#captureFirst(
+          positions.slice(0, this.#partitionsAtOnce).map((at) => places[at] as BackupPartition),
+          withHalfMessages,
+        );
         for (const partition of answer.partitions) partitions[positions.shift() as number] = partition;
         timeMs = Math.max(timeMs, answer.timeMs);
       }

@@ -43,8 +43,8 @@ function checkType({ messageType, liteTopic, messageGroup, deliveryTimestamp, pr
   if (messageType === MessageType.LITE || liteTopic) throw new Refusal(Code.NOT_IMPLEMENTED, "lite topics are not supported; use a tag or a message group");
   if (messageType === MessageType.FIFO && !messageGroup) throw new Refusal(Code.ILLEGAL_MESSAGE_GROUP, "a FIFO message needs a message group");
   if (messageType === MessageType.DELAY && deliveryTimestamp == null) throw new Refusal(Code.ILLEGAL_DELIVERY_TIME, "a delayed message needs a delivery time");
-  if (messageType === MessageType.TRANSACTION && (deliveryTimestamp != null || priority)) {
-    throw new Refusal(Code.MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "a transactional message can have neither a delivery time nor a priority");
+  if (messageType === MessageType.TRANSACTION && (messageGroup || deliveryTimestamp != null || priority)) {
+    throw new Refusal(Code.MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "a transactional message cannot have a message group, a delivery time or a priority");
   }
 }
 

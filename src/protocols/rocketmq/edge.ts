@@ -6,6 +6,9 @@ import type { Init, Proto, ReceiveMessageRequest, ReceiveMessageResponse, Teleme
 
 export interface RocketmqSettings {
   readonly autoCreateTopics: boolean;
+  readonly transactionCheckAfterMs: number;
+  readonly transactionCheckIntervalMs: number;
+  readonly transactionChecksMax: number;
   /** The limit of topics that have none of their own. */
   readonly recordBytesMax: number;
 }

@@ -10,6 +10,7 @@ import { topicOf } from "./names.js";
 import { recallHandleOf } from "./recall.js";
 import { findTopic } from "./route.js";
 import { Code, OK, Refusal, statusOf } from "./status.js";
+import { sendHalf } from "./transactions.js";
 
 /** The response has an entry for each message, and must fit into the 4 MiB of gRPC even if all have an error. */
 const MESSAGES_MAX = 4_096;
@@ -31,8 +32,10 @@ export const sendMessage: UnaryHandler<"SendMessage"> = async (edge, { messages 
     await call.turn({ requestsPerSecond: 1 });
     throw thrown;
   }
-  if (messages.some(isHalf)) throw new Refusal(Code.NOT_IMPLEMENTED, "transactional messages are not supported");
-  return responseOf(await write(routing, topic, records, call), messages, records);
+  const half = messages.find(isHalf);
+  if (half === undefined) return responseOf(await write(routing, topic, records, call), messages, records);
+  const transactionId = await sendHalf(edge, topic, records[0] as PlainRecord, half, call);
+  return { entries: [{ status: OK, messageId: half.systemProperties?.messageId, transactionId }] };
 };
 
 function commonTopic(messages: readonly Message[]): string {

@@ -2,6 +2,7 @@ import type { RocketmqHandlers } from "./edge.js";
 import { recallMessage } from "./recall.js";
 import { queryRoute } from "./route.js";
 import { sendMessage } from "./send-message.js";
+import { endTransaction } from "./transactions.js";
 
 /** The handler of each method. The server answers all other methods with NOT_IMPLEMENTED. */
 export const handlers: RocketmqHandlers = {
@@ -10,5 +11,6 @@ export const handlers: RocketmqHandlers = {
   SendMessage: sendMessage,
   RecallMessage: recallMessage,
   // Transactions.
+  EndTransaction: endTransaction,
   // Consumers.
 };

@@ -37,10 +37,10 @@ export interface HalfPage {
 export async function storeHalfMessage(routing: Routing, { topic, record, checkAfterMs, ...about }: NewHalfMessage, context: CallContext): Promise<string> {
   const info = await findTopic(routing, topic, context);
   if (compactionOf(info.settings) !== undefined) throw invalidField("topic", `${topic} is compacted, and half messages have no key; use another topic`);
-  for (const field of ["messageId", "clientId", "sentTo"] as const) {
-    if (about[field].length > halfLimits.textLength) throw invalidField(field, `has ${about[field].length} characters; the limit is ${halfLimits.textLength}`);
-  }
   const user = userOf(context);
+  for (const [field, { length }] of Object.entries({ "the message id": about.messageId, "the client id": about.clientId, "the user": user })) {
+    if (length > halfLimits.textLength) throw invalidField(field, `has ${length} characters; the limit is ${halfLimits.textLength}`);
+  }
   // Clients in containers can generate equal message ids, so the value counts too. The headers do not, because a repetition has a new born time.
   const hash = createHash("sha256")
     .update(JSON.stringify([user, about.messageId]))

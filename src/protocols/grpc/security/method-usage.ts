@@ -7,10 +7,11 @@ import { bytesOfRecords } from "../../../security/quotas/bytes-of-records.js";
 import type { Usage } from "../../../security/quotas/meter.js";
 import type {
   ExportBatchesResponse,
-ExportHalfMessagesResponse, RestoreHalfMessagesRequest,
+  ExportHalfMessagesResponse,
   ExportJobDetailsResponse,
   ExportMqttRetainedResponse,
   ImportJobDetailsRequest,
+  RestoreHalfMessagesRequest,
   RestoreMqttRetainedRequest,
 } from "../../../wire/messages/backup-messages.js";
 import type { ReadCopyResponse, WriteCopyRequest } from "../../../wire/messages/copy-messages.js";
