@@ -1,3 +1,4 @@
+import { Pollers } from "./receipts/pollers.js";
 import { QuireError } from "../../base/errors.js";
 import { QUEUES_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type Offset, offset, type ReplicaSetId } from "../../base/ids.js";
@@ -50,6 +51,7 @@ const TICK_MS = 1_000;
 
 /** The queue groups and schedules of the partitions that this broker leads. Other partitions cost nothing here. */
 export class LocalQueues implements QueuePartitionOwner {
+  readonly pollers: Pollers;
   readonly #options: LocalQueuesOptions;
   readonly #services: QueueServices;
   readonly #led = new Map<Replica, QueuePartition>();
@@ -67,6 +69,7 @@ export class LocalQueues implements QueuePartitionOwner {
 
   constructor(options: LocalQueuesOptions) {
     this.#options = options;
+    this.pollers = new Pollers(options.clock);
     this.#services = {
       ...options,
       cache: new BatchCache(CACHE_BYTES),

@@ -1,5 +1,6 @@
 /** Answers the requests of operators and of polling workers for one partition of a group. */
 
+import { answerReceipt } from "./receipts/answer-receipt.js";
 import { unreachable } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
@@ -22,6 +23,8 @@ export async function answerRequest(dispatcher: Dispatcher, request: PartitionRe
       return await new Promise((resolve, reject) => {
         dispatcher.leases.settle(request, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome)), true);
       });
+    case "receipt":
+      return await answerReceipt(dispatcher, request);
     case "find":
       return await findJobs(dispatcher, request);
     case "inspect":

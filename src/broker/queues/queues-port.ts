@@ -1,5 +1,6 @@
 /** The requests that queue groups answer, and what they need from the rest of the cluster. Requests and answers are plain data, so JSON can carry them. */
 
+import type { Attempt } from "./state/lease-deadlines.js";
 import type { DeathReason } from "../../base/amqp/death-reason.js";
 import type { ServedQueue } from "../../base/amqp/topology.js";
 import type { QuireError } from "../../base/errors.js";
@@ -13,7 +14,7 @@ import type { Totals } from "./state/group-state.js";
 import type { DeadReason } from "./state/queue-steps.js";
 import type { TenantAnswer, TenantReport } from "./tenants/permit-messages.js";
 
-export type { DeadReason, Totals };
+export type { Attempt, DeadReason, Totals };
 
 /** The jobs of one lease, in the order in which they should begin. The lists have one item for each job, except that some are empty if all items are. */
 export interface LeaseDelivery {
@@ -45,11 +46,27 @@ export interface LeasedOffsets {
   readonly offsets: readonly number[];
 }
 
+/** Asks for leases with stored deadlines instead of renewals; see receipts/README.md. From feature level 9 on. */
+export interface ReceiptTerms {
+  readonly worker: string;
+  /** The jobs must match this version of the group's filter. */
+  readonly filterVersion: number;
+  readonly attempt?: Attempt | undefined;
+}
+
+/** What a worker says about jobs of such a lease. `deadline` sets their deadline to `delayMs` from now. */
+export interface Receipt extends Omit<LeasedOffsets, "partition"> {
+  readonly outcome: "done" | "fail" | "deadLetter" | "release" | "deadline";
+  readonly delayMs?: number;
+  readonly error?: string;
+}
+
 /** A worker as one broker sees it. */
 export interface Taker {
   readonly workerId: string;
   readonly description: string;
   readonly leaseMs: number;
+  readonly receipts?: ReceiptTerms | undefined;
   /** The number of jobs that the worker accepts now. */
   readonly room: number;
   /** Sets room aside for jobs that will be delivered. Negative numbers give it back. */
@@ -78,6 +95,8 @@ export interface Settlement extends LeasedOffsets {
   readonly progress: number | undefined;
   readonly results?: EncodedResults;
   readonly stack?: string;
+  /** With `fail`, whether a success is accepted until the next attempt begins. */
+  readonly awaitsResult?: boolean;
 }
 
 /** The offsets of a settlement that were not simply accepted. */
@@ -217,6 +236,8 @@ export interface PartitionRequests extends AmqpRequests, LookupRequests {
   /** With `filterVersion`, the request fails with NOT_READY until the partition has that version of the filter or a later one. */
   begin(request: { readonly filterVersion?: number }): null;
   settle(request: Omit<Settlement, "partition">): Verdict;
+  /** Returns the offsets that the worker no longer has. */
+  receipt(request: Receipt): readonly number[];
   list(request: { readonly state: JobState | "blocked"; readonly from: number; readonly countMax: number }): readonly ListedJob[];
   cancel(request: { readonly offset?: number; readonly jobId?: string }): { readonly offset: number; readonly wasRunning: boolean } | null;
   /** Answers whether the job was waiting. */

@@ -1,10 +1,17 @@
 import type { Random } from "../../base/ports.js";
 import type { LocalQueue } from "./local-queue.js";
-import type { LeaseDelivery, Taker } from "./queues-port.js";
+import type { LeaseDelivery, ReceiptTerms, Taker } from "./queues-port.js";
 
-/** Leases what is available now to a worker that has no stream. Each call counts as a worker of its own, so that its jobs end independently of others. */
-export function takeJobs(queue: LocalQueue, { countMax, leaseMs }: { countMax: number; leaseMs: number }, random: Random): Promise<LeaseDelivery[]> {
+export interface TakeTerms {
+  readonly countMax: number;
+  readonly leaseMs: number;
+  readonly receipts?: ReceiptTerms | undefined;
+}
+
+/** Leases what is available now to a worker that has no stream. The jobs of each call end independently of others. */
+export function takeJobs(queue: LocalQueue, { countMax, leaseMs, receipts }: TakeTerms, random: Random): Promise<LeaseDelivery[]> {
   return new Promise((resolve) => {
+    if (receipts !== undefined && [...queue.dispatchers.values()].some(({ filter }) => filter.version !== receipts.filterVersion)) return resolve([]);
     const leases: LeaseDelivery[] = [];
     let reserved = 0;
     let isServed = false;
@@ -12,7 +19,8 @@ export function takeJobs(queue: LocalQueue, { countMax, leaseMs }: { countMax: n
       if (isServed && reserved === 0) resolve(leases);
     };
     const taker: Taker = {
-      workerId: `take-${random.uuid().slice(0, 18)}`,
+      receipts,
+      workerId: receipts?.worker ?? `take-${random.uuid().slice(0, 18)}`,
       description: "",
       leaseMs,
       room: countMax,

@@ -9,9 +9,9 @@ import type { FlowAnswer, FlowKind, FlowRequest } from "../../broker/queues/flow
 import type { LocalQueue } from "../../broker/queues/local-queue.js";
 import { answerRequest } from "../../broker/queues/partition-requests.js";
 import { reportOf } from "../../broker/queues/queue-report.js";
-import type { Demand, LeaseDelivery, Loan, PartitionAnswer, PartitionRequest, PartitionRequests, QueueReport } from "../../broker/queues/queues-port.js";
+import type { Attempt, Demand, LeaseDelivery, Loan, PartitionAnswer, PartitionRequest, PartitionRequests, QueueReport } from "../../broker/queues/queues-port.js";
 import { type JobsWait, untilEnded, type WaitEnd } from "../../broker/queues/results/until-ended.js";
-import { takeJobs } from "../../broker/queues/take-jobs.js";
+import { type TakeTerms, takeJobs } from "../../broker/queues/take-jobs.js";
 import type { TenantAnswer, TenantReport } from "../../broker/queues/tenants/permit-messages.js";
 import type { QueueChange, QueueCommand } from "../../cluster/queue-info.js";
 import { awaitView } from "../await-view.js";
@@ -31,24 +31,26 @@ interface PeerRequests {
   flows(request: { readonly request: FlowRequest }): FlowAnswer<FlowKind>;
   /** For any broker, about the partitions that it leads. It first waits until its `QueuesView` has `versionMin`, which earlier releases ignore. */
   report(request: { readonly groups: readonly number[]; readonly versionMin?: number }): readonly QueueReport[];
-  /** Returns the priorities of the available jobs, as soon as there are any or `waitMs` has passed. */
-  peek(request: { readonly group: number; readonly waitMs: number }): PrioritySet;
+  /** Returns the priorities of the available jobs, as soon as there are any or `waitMs` has passed. First releases the jobs of a repeated attempt. */
+  peek(request: { readonly group: number; readonly waitMs: number; readonly attempt?: Attempt | undefined }): PrioritySet;
+  /** Returns those of the `Pollers` that are connected to this broker. From feature level 9 on, like `users`. */
+  connected(request: { readonly workers: readonly string[] }): readonly string[];
+  /** Returns some of the workers that rely on a condition of the group's filter: `Pollers` that have named it here, and those with a stream of jobs. */
+  users(request: { readonly group: number; readonly where: string }): { readonly pollers: readonly string[]; readonly takers: readonly string[] };
   /** From feature level 9 on. */
   wait(request: JobsWait & { readonly group: number }): WaitEnd;
   /** `records` is in base64. */
-  take(request: {
-    readonly group: number;
-    readonly countMax: number;
-    readonly leaseMs: number;
-  }): readonly (Omit<LeaseDelivery, "records"> & { records: string })[];
+  take(request: TakeTerms & { readonly group: number }): readonly (Omit<LeaseDelivery, "records"> & { records: string })[];
 }
 
 export type PeerKind = keyof PeerRequests;
 export type PeerRequest<Kind extends PeerKind = PeerKind> = { [Each in Kind]: Parameters<PeerRequests[Each]>[0] & { readonly kind: Each } }[Kind];
 export type PeerAnswer<Kind extends PeerKind> = ReturnType<PeerRequests[Kind]>;
 
-/** The requests that change nothing, and may therefore be repeated. */
-const READS: ReadonlySet<keyof PartitionRequests> = new Set(["list", "begin", "find", "inspect", "newest", "describe"]);
+/** The requests that change nothing, or nothing more when they are repeated. */
+const REPEATABLE: ReadonlySet<keyof PartitionRequests> = new Set(["list", "begin", "find", "inspect", "newest", "describe", "receipt"]);
+
+const USERS_MAX = 1_000;
 
 /** Answers a request on this broker. */
 export async function answerPeer(routing: Routing, request: PeerRequest, context: CallContext): Promise<PeerAnswer<PeerKind>> {
@@ -71,7 +73,14 @@ export async function answerPeer(routing: Routing, request: PeerRequest, context
     }
     case "flows":
       return await queues.answerFlows(request.request);
+    case "connected":
+      return request.workers.filter((worker) => queues.pollers.isConnected(worker));
+    case "users": {
+      const takers = queues.queue(request.group).takers.map(({ workerId }) => workerId);
+      return { pollers: queues.pollers.using(request.group, request.where).slice(-USERS_MAX), takers: takers.slice(-USERS_MAX) };
+    }
     case "peek":
+      if (request.attempt !== undefined) for (const { leases } of queues.queue(request.group).dispatchers.values()) leases.releaseAttempt(request.attempt);
       return await peek(routing, queues.queue(request.group), request.waitMs, context.signal);
     case "wait":
       return await untilEnded(queues.queue(request.group), request, routing.clock, context.signal);
@@ -117,7 +126,7 @@ export function askPartitions<Kind extends keyof PartitionRequests>(
   const items = requests as readonly PartitionRequest[];
   return routing.forwarder.runEach<PartitionRequest, unknown>(context, {
     items,
-    writes: items.some(({ kind }) => !READS.has(kind)),
+    writes: items.some(({ kind }) => !REPEATABLE.has(kind)),
     itemsPerCall: items[0]?.kind === "list" ? 1 : items.some((item) => "results" in item || item.kind === "find" || item.kind === "inspect") ? 40 : 100,
     local: (request) => answerHere(routing, request),
     remote: async (broker, some) => {

@@ -93,7 +93,7 @@ function withAbandonment({ view }: Routing, request: Omit<ConfigureQueue, "kind"
   checkReady(view);
   if (view.featureLevel >= ABANDONED_QUEUES_LEVEL) {
     const mayKeep = permissions?.allows({ operation: "alter", resource: "topic", name: request.topic }) ?? true;
-    return mayKeep ? request : { ...request, defaults: { abandonAfterMs: queueLimits.abandonAfterMs } };
+    return mayKeep ? request : { ...request, defaults: { ...request.defaults, abandonAfterMs: queueLimits.abandonAfterMs } };
   }
   const { abandonAfterMs = 0, ...settings } = request.settings;
   if (abandonAfterMs === 0) return { ...request, settings };

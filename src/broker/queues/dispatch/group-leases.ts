@@ -1,10 +1,11 @@
+import { DeadlineWatch, deadlineAfter } from "../receipts/deadline-watch.js";
 import { RATE_MEMORY_LEVEL } from "../../../base/feature-level.js";
 import { isStrict } from "../../../base/queues/queue-settings.js";
 import { OffsetSet } from "../../formats/offset-set.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { StepOutcome } from "../leader/step-writer.js";
 import { timeUnknown } from "../queue-services.js";
-import type { Settlement, Taker, Verdict } from "../queues-port.js";
+import type { Attempt, Settlement, Taker, Verdict } from "../queues-port.js";
 import { reportedBy } from "../results/reported-by.js";
 import { forEachRun } from "../state/for-each-run.js";
 import type { GroupState } from "../state/group-state.js";
@@ -38,6 +39,7 @@ export type VerdictOutcome = (outcome: Verdict | Error) => void;
 
 const NONE: readonly number[] = [];
 const ACCEPTED: Verdict = { late: NONE, lost: NONE, settled: NONE, cancelled: NONE };
+const OVERDUE = { outcome: "fail", error: "not acknowledged within its invisible time", delayMs: 1, progress: undefined, awaitsResult: true } as const;
 
 /** Grants, settles and ends the leases of one group and partition. */
 export class GroupLeases {
@@ -52,6 +54,7 @@ export class GroupLeases {
   readonly #proposed = new Map<number, (() => void)[]>();
   /** `Lease.retries` of these leases. */
   readonly #proposedRetries = new Map<number, readonly OwnRetries[]>();
+  #deadlines: DeadlineWatch | undefined;
   #count = 0;
   #lateResults = 0;
   /** The number of unapplied steps that return jobs to an AMQP queue or drain it, and the callers that wait for them. */
@@ -64,7 +67,18 @@ export class GroupLeases {
     this.#parts = parts;
     this.#reminders = new Reminders(parts.partition, parts.group, parts.state);
     this.#watch = new LeaseWatch(parts.partition.services, parts.group.renewals, (worker, id) => this.#whenApplied(id, () => this.#expire(worker, id)));
-    for (const { worker, id, leaseMs } of parts.state.leases.values()) this.#watch.add(worker, id, leaseMs, true);
+    for (const { worker, id, leaseMs, deadlines } of parts.state.leases.values()) {
+      if (deadlines === undefined) this.#watch.add(worker, id, leaseMs, true);
+      else this.deadlines.inherit(id, deadlines);
+    }
+  }
+
+  get deadlines(): DeadlineWatch {
+    const { partition, state } = this.#parts;
+    this.#deadlines ??= new DeadlineWatch(partition.services, state, (id, offsets, done) =>
+      this.settle({ ...OVERDUE, partition: partition.partition, leaseId: id, offsets }, (outcome) => done(outcome instanceof Error), true),
+    );
+    return this.#deadlines;
   }
 
   /** The number of jobs that workers have or are about to get. */
@@ -117,7 +131,10 @@ export class GroupLeases {
   grant(draft: LeaseDraft, taker: Taker, onOutcome?: (refused: number) => void): void {
     const { partition, group } = this.#parts;
     const id = this.#nextId();
-    const { workerId: worker, leaseMs } = taker;
+    const { workerId: worker, leaseMs, receipts } = taker;
+    const deadlines = receipts && { ...deadlineAfter(partition.services, leaseMs), attempt: receipts.attempt };
+    // A receipt must be valid at the next leader.
+    if (deadlines !== undefined) draft.mustWait = true;
     const waits = isStrict(group.info.settings);
     const isHeldBack = waits || draft.mustWait;
     const deliver = (refused: readonly number[]): void => {
@@ -125,13 +142,15 @@ export class GroupLeases {
       if (refused.length === draft.offsets.length) return;
       const delivery = draft.takeDelivery(partition.partition, id, refused, partition.services.nowMs());
       partition.services.traffic.sent(partition.replica.replicaSetId, delivery.offsets.length, delivery.records.length);
+      if (deadlines !== undefined) this.deadlines.start(id, leaseMs);
       taker.deliver(delivery);
     };
     taker.reserve(draft.offsets.length, draft.bytes);
     this.#proposed.set(id, []);
     const { retries } = draft;
     if (retries !== undefined) this.#proposedRetries.set(id, retries);
-    this.#watch.add(worker, id, leaseMs, false);
+    if (deadlines === undefined) this.#watch.add(worker, id, leaseMs, false);
+    else this.deadlines.add(id, deadlines.attempt);
     const followers: (() => void)[] | undefined = draft.mustWait ? [] : undefined;
     if (followers !== undefined) this.#followers = followers;
     else if (!waits && this.#followers !== undefined) this.#followers.push(() => deliver(NONE));
@@ -139,7 +158,7 @@ export class GroupLeases {
     const { view, nowMs, clock } = partition.services;
     const time = group.info.settings.rateMax > 0 && view.featureLevel >= RATE_MEMORY_LEVEL && { startMs: nowMs() || clock.wallMs() };
     const tenantStartMs = draft.tenants.length > 0 ? rememberedStart(this.#parts) : undefined;
-    const step = { kind: "grant", group: group.info.id, lease: id, worker, leaseMs, retries, ...draft.sorted(), ...time, tenantStartMs } as const;
+    const step = { kind: "grant", group: group.info.id, lease: id, worker, leaseMs, retries, ...draft.sorted(), ...time, tenantStartMs, deadlines } as const;
     this.#write(step, isHeldBack, (outcome) => {
       const refused = outcome instanceof Error ? draft.offsets : outcome.refused;
       onOutcome?.(refused.length);
@@ -195,6 +214,12 @@ export class GroupLeases {
     for (const lease of this.#watch.leasesOf(worker)) this.#write({ kind: "settle", group: this.#parts.group.info.id, lease, ending: "released" }, true);
   }
 
+  /** Returns the jobs of an earlier call whose answer the client has not got. */
+  releaseAttempt(attempt: Attempt): void {
+    const lease = this.#deadlines?.formerLeaseOf(attempt);
+    if (lease !== undefined) this.#write({ kind: "settle", group: this.#parts.group.info.id, lease, ending: "released" }, true);
+  }
+
   /** Tells a worker which jobs it has. */
   remind(taker: Taker): void {
     for (const id of this.#watch.leasesOf(taker.workerId)) this.#whenApplied(id, () => this.#reminders.add(taker, id));
@@ -202,10 +227,12 @@ export class GroupLeases {
 
   ended({ worker, id }: Pick<Lease, "worker" | "id">): void {
     this.#watch.delete(worker, id);
+    this.#deadlines?.delete(id);
   }
 
   close(): void {
     this.#watch.close();
+    this.#deadlines?.close();
     this.#reminders.close();
   }
 

@@ -48,6 +48,10 @@ export class JobFilter {
     this.update();
   }
 
+  get version(): number {
+    return this.#version;
+  }
+
   /** False if every record is a job. */
   get isActive(): boolean {
     return this.#matcher !== "none";

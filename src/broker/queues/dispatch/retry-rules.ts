@@ -7,7 +7,9 @@ import type { Settlement } from "../queues-port.js";
 import type { SettleStep } from "../state/queue-steps.js";
 import type { TriedJob } from "../state/tried-jobs.js";
 
-export type Fate = Pick<SettleStep, "ending" | "dueMs" | "error" | "deadReason">;
+export type Fate = Pick<SettleStep, "ending" | "dueMs" | "error" | "deadReason" | "awaitsResult">;
+
+type Result = Pick<Settlement, "outcome" | "error" | "delayMs" | "awaitsResult">;
 
 export interface Rules {
   readonly settings: QueueSettings;
@@ -27,7 +29,7 @@ export const isLastDelivery = ({ attempts }: TriedJob, { amqp }: Rules): boolean
 
 const BEYOND_LIMIT = { error: "", deadReason: "delivery_limit" } as const;
 
-export function fateOf({ outcome, error, delayMs }: Pick<Settlement, "outcome" | "error" | "delayMs">, job: TriedJob, rules: Rules): Fate {
+export function fateOf({ outcome, error, delayMs, awaitsResult }: Result, job: TriedJob, rules: Rules): Fate {
   const cut = error.slice(0, queueLimits.errorLength);
   if (rules.amqp !== undefined && (outcome === "retry" || outcome === "fail")) {
     return { ending: "postponed", ...(isLastDelivery(job, rules) ? BEYOND_LIMIT : delayMs > 0 && { dueMs: rules.nowMs + delayMs }) };
@@ -37,7 +39,7 @@ export function fateOf({ outcome, error, delayMs }: Pick<Settlement, "outcome" |
   if (outcome === "deadLetter") return { ending: "failed", error: cut, deadReason: "rejected" };
   if (outcome !== "fail") return { ending: outcome === "done" ? "done" : "released" };
   if (job.failures + 1 >= rules.settings.failuresMax) return { ending: "failed", error: cut, deadReason: "failed" };
-  return { ending: "failed", error: cut, dueMs: rules.nowMs + (delayMs || backoffMs(job.failures, rules)) };
+  return { ending: "failed", error: cut, dueMs: rules.nowMs + (delayMs || backoffMs(job.failures, rules)), ...(awaitsResult && { awaitsResult }) };
 }
 
 /** A job whose worker has died runs again at once: it has waited for the whole lease already. */

@@ -72,6 +72,9 @@ export class GroupSteps {
       case "settle":
         noteSettlement(this.#group, step, () => this.#settle(step));
         break;
+      case "deadline":
+        this.#result.refused.push(...(this.#group.leases.get(step.lease)?.changeDeadline(step.offsets, step) ?? step.offsets));
+        break;
       case "skip":
         this.#each(step.offsets, (offset) => this.#isWaiting(offset) && this.#finish(offset, step.why));
         break;
@@ -203,10 +206,8 @@ export class GroupSteps {
     group.lastStartMs = step.startMs ?? group.lastStartMs;
     const jobs = refused.length === 0 ? step : someJobs(step, (offset) => !refused.includes(offset));
     if (jobs.tenants !== undefined) group.useTenants().leased(step.lease, jobs.tenants, step.tenantStartMs);
-    group.leases.set(
-      step.lease,
-      new Lease({ id: step.lease, worker: step.worker, leaseMs: step.leaseMs, sinceMs: this.#context.timeMs, retries: step.retries }, jobs, group.tenants),
-    );
+    const { lease: id, worker, leaseMs, retries, deadlines } = step;
+    group.leases.set(id, new Lease({ id, worker, leaseMs, sinceMs: this.#context.timeMs, retries, deadlines }, jobs, group.tenants));
     this.#context.observer?.started(jobs.offsets);
   }
 
@@ -246,7 +247,7 @@ export class GroupSteps {
     return true;
   }
 
-  #endAttempt(offset: number, { ending, lease, dueMs = 0, error, deadReason }: SettleStep, job: TriedJob): boolean {
+  #endAttempt(offset: number, { ending, lease, dueMs = 0, error, deadReason, awaitsResult }: SettleStep, job: TriedJob): boolean {
     const { totals } = this.#group;
     const hasRun = ending !== "released";
     if (ending === "failed") totals.failedAttempts += 1;
@@ -260,7 +261,7 @@ export class GroupSteps {
       dueMs,
       error: error ?? job.error,
       lastLease: lease,
-      awaitsResult: ending === "lost",
+      awaitsResult: ending === "lost" || awaitsResult === true,
       mayExpire: job.mayExpire && !hasRun,
       deadReason,
     });

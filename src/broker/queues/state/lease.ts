@@ -1,3 +1,4 @@
+import type { Deadline, LeaseDeadlines } from "./lease-deadlines.js";
 import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 import type { TenantState } from "../tenants/tenant-state.js";
 import type { OwnRetries } from "./own-retries.js";
@@ -9,6 +10,7 @@ export interface LeaseTerms {
   /** The cluster time of the grant. */
   readonly sinceMs: number;
   readonly retries?: readonly OwnRetries[] | undefined;
+  readonly deadlines?: LeaseDeadlines | undefined;
 }
 
 /** The jobs of a lease, sorted by offset. `priorities` is undefined if all are 0, and `keys` if the group is not ordered. */
@@ -42,13 +44,15 @@ function distancesOf(offsets: readonly number[], base: number): Distances {
   return distances;
 }
 
-/** Jobs of one partition that were handed to a worker together. They are settled one by one, and their deadline is known only to the leader. */
+/** Jobs of one partition that were handed to a worker together. They are settled one by one. */
 export class Lease implements LeaseTerms {
   readonly id: number;
   readonly worker: string;
   readonly leaseMs: number;
   readonly sinceMs: number;
   readonly retries: readonly OwnRetries[] | undefined;
+  /** Undefined if the worker renews the lease, whose deadline is then known only to the leader. */
+  deadlines: LeaseDeadlines | undefined;
   /** The lowest offset of the grant. */
   readonly #base: number;
   /** Each offset minus `#base`. A settled job has `-1 - distance`, which keeps the list searchable. */
@@ -59,12 +63,13 @@ export class Lease implements LeaseTerms {
   readonly #tenantState: TenantState | undefined;
   #size: number;
 
-  constructor({ id, worker, leaseMs, sinceMs, retries }: LeaseTerms, { offsets, priorities, keys, tenants }: LeasedJobs, tenantState?: TenantState) {
+  constructor({ id, worker, leaseMs, sinceMs, retries, deadlines }: LeaseTerms, { offsets, priorities, keys, tenants }: LeasedJobs, tenantState?: TenantState) {
     this.id = id;
     this.worker = worker;
     this.leaseMs = leaseMs;
     this.sinceMs = sinceMs;
     this.retries = retries;
+    this.deadlines = deadlines;
     this.#base = offsets[0] ?? 0;
     this.#distances = distancesOf(offsets, this.#base);
     this.#priorities = priorities;
@@ -127,6 +132,14 @@ export class Lease implements LeaseTerms {
     return this.#tenants?.[position] ?? 0;
   }
 
+  /** Changes the deadline of unsettled jobs, and returns the other offsets. */
+  changeDeadline(offsets: readonly number[], { untilMs, forMs }: Deadline): readonly number[] {
+    if (this.deadlines === undefined) return offsets;
+    const changes = offsets.filter((offset) => this.find(offset) >= 0).map((offset) => [offset, { untilMs, forMs }] as const);
+    this.deadlines = { ...this.deadlines, changed: { ...this.deadlines.changed, ...Object.fromEntries(changes) } };
+    return offsets.filter((offset) => this.find(offset) < 0);
+  }
+
   /** Settles `count` consecutive jobs. */
   remove(position: number, count = 1): void {
     const distances = this.#distances;
@@ -151,7 +164,7 @@ export class Lease implements LeaseTerms {
   }
 
   save(): SavedLease {
-    const { id, worker, leaseMs, sinceMs, retries, jobs } = this;
-    return { id, worker, leaseMs, sinceMs, retries, ...jobs, offsets: toDifferences(jobs.offsets) };
+    const { id, worker, leaseMs, sinceMs, retries, deadlines, jobs } = this;
+    return { id, worker, leaseMs, sinceMs, retries, deadlines, ...jobs, offsets: toDifferences(jobs.offsets) };
   }
 }

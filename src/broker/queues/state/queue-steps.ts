@@ -3,6 +3,7 @@
  * A step is checked when it is applied, because other steps may have been applied since the leader chose it. It then skips the offsets that it does not fit.
  */
 
+import type { DeadlineStep, LeaseDeadlines } from "./lease-deadlines.js";
 import type { EncodedResults } from "../../../base/queues/job-results.js";
 import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
@@ -51,6 +52,7 @@ export interface GrantStep {
   /** In a group with limits for each tenant: the tenant of each job, and the time of the grant if their rate is slow. From feature level 9 on. */
   readonly tenants?: readonly number[] | undefined;
   readonly tenantStartMs?: number | undefined;
+  readonly deadlines?: LeaseDeadlines | undefined;
 }
 
 /**
@@ -81,6 +83,8 @@ export interface SettleStep {
   readonly deadReason?: DeadReason;
   /** Whether an earlier leader may have sent the lease without committing it. */
   readonly mayBeUncommitted?: boolean;
+  /** Whether a success is still accepted, as it is after `lost`. From feature level 9 on. */
+  readonly awaitsResult?: boolean;
 }
 
 interface JobsStep<Kind> {
@@ -115,6 +119,7 @@ export type GroupStep =
   | GrantStep
   | SettleStep
   | FilterStep
+  | DeadlineStep
   /** Finishes waiting jobs without running them. `discarded` exists from feature level 9 on. */
   | (JobsStep<"skip"> & { readonly why: "duplicate" | "expired" | "discarded" })
   /** Makes waiting jobs dead letters. */

@@ -44,6 +44,8 @@ export function toAskQueues(request: PeerRequest, lookup: Lookup): Permission[] 
     case "peek":
     case "take":
       return onQueue("read", queueOf(lookup, request.group));
+    case "connected":
+    case "users":
     case "borrow":
     case "permits":
       return BROKERS_ONLY;
@@ -67,7 +69,7 @@ function toChange(command: QueueCommand, lookup: Lookup): Permission[] {
   }
 }
 
-const OPERATION_OF = { begin: "describe", settle: "read", cancel: "alter", reschedule: "alter", resolve: "alter", drain: "delete" } as const;
+const OPERATION_OF = { begin: "describe", settle: "read", receipt: "read", cancel: "alter", reschedule: "alter", resolve: "alter", drain: "delete" } as const;
 
 function toAskPartition({ kind, group }: PartitionRequest, lookup: Lookup): Permission[] {
   if (kind === "join" || kind === "leave" || kind === "count" || kind === "get" || kind === "purge") return BROKERS_ONLY;
