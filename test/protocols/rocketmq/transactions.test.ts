@@ -32,7 +32,7 @@ suite("transactional messages", () => {
     }
     assert.deepEqual(await sortedValues(topic), [2, 4]);
     const jobs: unknown[] = [];
-    const worker = await topic.work("run", ({ value }) => void jobs.push(value));
+    const worker = await topic.work("run", (value) => void jobs.push(value));
     await mq.until("a queue group gets the same records", () => jobs.length === 2);
     await worker.close();
     assert.deepEqual(jobs, [4, 2]);

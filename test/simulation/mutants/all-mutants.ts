@@ -8,6 +8,7 @@ import { consensusMutants } from "./consensus-mutants.js";
 import { flowMutants } from "./flow-mutants.js";
 import { followMutants } from "./follow-mutants.js";
 import { groupMutants } from "./group-mutants.js";
+import { halfMessageMutants } from "./half-message-mutants.js";
 import { jobIdMutants } from "./job-id-mutants.js";
 import { jobsMutants } from "./jobs-mutants.js";
 import { mqttMutants } from "./mqtt-mutants.js";
@@ -47,6 +48,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...flowMutants,
   ...tenantMutants,
   ...transactionMutants,
+  ...halfMessageMutants,
   ...operationMutants,
   ...compactionMutants,
   ...amqpMutants,
