@@ -61,8 +61,7 @@ export class CallPipeline {
   ): handleUnaryCall<Request, Answer> {
     return (call, callback) => {
       const { clock, refusalOf } = this.#edge;
-      const clientMs = Number(call.getDeadline()) - clock.wallMs();
-      const remainingMs = countdown(clock, Number.isFinite(clientMs) ? clientMs : deadlineMs);
+      const remainingMs = this.#countdown(call, deadlineMs);
       const active = new ActiveCall(call, { isStream: false, request: call.request, remainingMs });
       const timer = clock.after(remainingMs() + OVERTIME_MS, () => active.end(overdue(writes)));
       active.onEnd((error) => {
@@ -91,9 +90,17 @@ export class CallPipeline {
     };
   }
 
-  serverStream<Request, Response>(open: (stream: ServerStream<Response>, request: Request) => void): handleServerStreamingCall<Request, Response> {
+  /** @param deadlineMs makes the stream a long poll, whose context has the client's deadline, or else this one */
+  serverStream<Request, Response>(
+    open: (stream: ServerStream<Response>, request: Request) => void,
+    deadlineMs?: number,
+  ): handleServerStreamingCall<Request, Response> {
     return (call) => {
-      const active = new ActiveCall(call, { ...STREAM, request: call.request });
+      const active = new ActiveCall(call, {
+        ...STREAM,
+        request: call.request,
+        ...(deadlineMs !== undefined && { remainingMs: this.#countdown(call, deadlineMs) }),
+      });
       this.#open(active, new ServerStream(call, active, this.#edge), (stream) => open(stream, active.request as Request));
     };
   }
@@ -109,6 +116,12 @@ export class CallPipeline {
   closeStreams(): void {
     this.#isClosed = true;
     for (const stream of [...this.#streams]) stream.shutdown(shuttingDown());
+  }
+
+  #countdown(call: { getDeadline(): Date | number }, defaultMs: number): () => number {
+    const { clock } = this.#edge;
+    const clientMs = Number(call.getDeadline()) - clock.wallMs();
+    return countdown(clock, Number.isFinite(clientMs) ? clientMs : defaultMs);
   }
 
   #open<Stream extends ServerStream<never>>(active: ActiveCall, stream: Stream, open: (stream: Stream) => void): void {

@@ -97,5 +97,5 @@ function usageOfAnswer(usage: MethodUsage, answer: unknown): Usage {
 
 function waitMsMaxOf({ isStream, context }: ActiveCall): number {
   const remainingMs = context.remainingMs();
-  return isStream ? OPENING_WAIT_MS_MAX : remainingMs - Math.min(WORK_MS, remainingMs / 2);
+  return isStream && remainingMs === Number.POSITIVE_INFINITY ? OPENING_WAIT_MS_MAX : remainingMs - Math.min(WORK_MS, remainingMs / 2);
 }

@@ -7,7 +7,8 @@ import type { LoginMessages } from "../../security/logins/login-policy.js";
 
 export const LOGIN_MESSAGES: LoginMessages = {
   credentialsRequired: 'this broker requires a login; give the client an access key and its secret, which "quire token create --access-key" prints',
-  encryptionRequired: "this broker accepts access keys only on connections with TLS; enable TLS in the client, or set auth.allowPlaintext on the brokers",
+  encryptionRequired:
+    "this broker accepts access keys only on connections with TLS; enable TLS in the client and set tls.certFile on the brokers, or set auth.allowPlaintext",
 };
 
 /** The Go and C++ clients append `/REGION/SERVICE` to the access key. */

@@ -1,6 +1,5 @@
 /** Serves the handlers of service.ts on a port. */
 import type { handleBidiStreamingCall, handleServerStreamingCall, handleUnaryCall } from "@grpc/grpc-js";
-import { countdown } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { KIB, MIB } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
@@ -102,13 +101,10 @@ function serveReceive(
   { listener: { calls, unsent }, edge, count }: Method,
   handle: ReceiveHandler,
 ): handleServerStreamingCall<ReceiveMessageRequest, ReceiveMessageResponse> {
-  const { clock } = edge.routing;
   return (grpcCall) => {
     const { metadata } = grpcCall;
-    const clientMs = Number(grpcCall.getDeadline()) - clock.wallMs();
-    const remainingMs = countdown(clock, Number.isFinite(clientMs) ? clientMs : RECEIVE_MS);
     const answer = async (stream: ServerStream<ReceiveMessageResponse>, request: ReceiveMessageRequest): Promise<void> => {
-      const call = { ...stream.session, remainingMs, clientId: clientIdIn(metadata) };
+      const call = { ...stream.session, clientId: clientIdIn(metadata) };
       const { address } = call.caller;
       if (!unsent.hasRoom(address)) await new Promise<void>((resume) => onAbort(call.signal, unsent.whenRoom(address, resume)));
       const received = await handle(edge, withNamespace(request, metadata), call);
@@ -129,7 +125,7 @@ function serveReceive(
     };
     calls.serverStream<ReceiveMessageRequest, ReceiveMessageResponse>((stream, request) => {
       answer(stream, request).catch((thrown: unknown) => stream.fail(thrown));
-    })(grpcCall);
+    }, RECEIVE_MS)(grpcCall);
   };
 }
 

@@ -72,10 +72,13 @@ claim("a client with a wrong token is told so, and can neither write nor read", 
   assert.deepEqual(await scene.stored(), []);
 });
 
-claim("a failed login and a denial are in the audit log, without a secret", async (scene, { objects }) => {
-  const { name: user, credentials } = scene.user;
+claim("a failed login and a denial are in the audit log, without a secret", async (scene, { objects, usesAccessKeys }) => {
+  const { name: user, tokenId, credentials } = scene.user;
   const password = "not the password";
-  assert.equal(await scene.attempt({ user, password }, (client) => client.write("a")), "unauthenticated");
+  assert.equal(
+    await scene.attempt(usesAccessKeys ? { token: `${tokenId} ${password}` } : { user, password }, (client) => client.write("a")),
+    "unauthenticated",
+  );
   await until(() => auditedIn(scene, { event: "login-refused", user }) === 1);
 
   const refusals = auditedIn(scene, { event: "login-refused" });
@@ -89,7 +92,7 @@ claim("a failed login and a denial are in the audit log, without a secret", asyn
     await until(() => auditedIn(scene, { event: "denied", user, operation, name }) > 0);
   }
   const log = JSON.stringify(cluster.audited(scene.nodeId));
-  assert.ok(!log.includes(password) && !log.includes(credentials.token));
+  assert.ok(!log.includes(password) && !log.includes(credentials.token.slice(-20)));
 });
 
 claim("a revoked token ends a waiting read, and is refused on open and new connections", async (scene) => {

@@ -9,6 +9,8 @@ export interface Driver {
   readonly protocol: ProtocolName | "grpc";
   /** If false, the suite connects to a broker that does not lead the topic. */
   readonly needsLeader: boolean;
+  /** Whether clients log in only with access keys. `Credentials.token` is then the id and the secret, with a space between them. */
+  readonly usesAccessKeys?: boolean;
   /** Present if clients reach a topic through objects of the protocol. */
   readonly objects?: ProtocolObjects;
   /** Opens one connection with TLS. Wrong credentials may be refused here, or by the first request. */
@@ -34,7 +36,7 @@ export interface ConnectOptions {
   /** The certificate of the authority. */
   readonly ca: Buffer;
   readonly credentials: Credentials | undefined;
-  /** It has one partition. A protocol that needs a group or a queue gives it this name too. */
+  /** It has one partition. A protocol that needs a group or a queue gives it this name too. Further groups begin with it and a hyphen. */
   readonly topic: string;
 }
 

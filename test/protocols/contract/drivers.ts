@@ -3,5 +3,6 @@ import type { Driver } from "./driver.js";
 import { grpcAnyBrokerDriver, grpcCallsDriver, grpcLeaderDriver } from "./grpc-drivers.js";
 import { kafkaDriver } from "./kafka-driver.js";
 import { mqttDriver } from "./mqtt-driver.js";
+import { rocketmqDriver } from "./rocketmq-driver.js";
 
-export const drivers: readonly Driver[] = [grpcCallsDriver, grpcLeaderDriver, grpcAnyBrokerDriver, kafkaDriver, amqpDriver, mqttDriver];
+export const drivers: readonly Driver[] = [grpcCallsDriver, grpcLeaderDriver, grpcAnyBrokerDriver, kafkaDriver, amqpDriver, mqttDriver, rocketmqDriver];

@@ -29,14 +29,15 @@ export class GrpcConnection {
   readonly #headers = new grpc.Metadata();
   readonly #calls: { cancel(): void }[] = [];
 
-  private constructor({ address, ca, credentials }: ConnectOptions) {
+  private constructor({ address, ca, credentials }: ConnectOptions, headers: Readonly<Record<string, string>>) {
+    for (const [name, value] of Object.entries(headers)) this.#headers.set(name, value);
     this.#client = new grpc.Client(address, grpc.credentials.createSsl(ca), CHANNEL_OPTIONS);
     if (credentials === undefined) return;
     this.#headers.set("authorization", "token" in credentials ? `Bearer ${credentials.token}` : `Basic ${btoa(`${credentials.user}:${credentials.password}`)}`);
   }
 
-  static async open(options: ConnectOptions): Promise<GrpcConnection> {
-    const connection = new GrpcConnection(options);
+  static async open(options: ConnectOptions, headers: Readonly<Record<string, string>> = {}): Promise<GrpcConnection> {
+    const connection = new GrpcConnection(options, headers);
     await new Promise<void>((resolve, reject) => connection.#client.waitForReady(Date.now() + WAIT_MS_MAX, (error) => (error ? reject(error) : resolve())));
     return connection;
   }

@@ -8,6 +8,8 @@ import { grpcCallsDriver } from "./grpc-drivers.js";
 
 export interface User {
   readonly name: string;
+  /** For Quire's own API. */
+  readonly apiToken: string;
   readonly tokenId: string;
   readonly credentials: { readonly token: string };
 }
@@ -93,7 +95,7 @@ export class Scene implements AsyncDisposable {
     const end = (await this.cluster.admin.topic(this.topic).offsets("latest")).get(0) ?? assert.fail("the topic has a partition");
     const { brokers, ca } = this.cluster;
     const address = brokers.brokers.find(({ isRunning }) => isRunning)?.address ?? "";
-    const client = await grpcCallsDriver.connect({ address, ca, credentials: this.bystander.credentials, topic: this.topic });
+    const client = await grpcCallsDriver.connect({ address, ca, credentials: { token: this.bystander.apiToken }, topic: this.topic });
     this.#clients.push(client);
     const [subscription, values] = [await client.subscribe(), [] as string[]];
     while (values.length < end) values.push(await subscription.next());
@@ -110,6 +112,7 @@ export class Scene implements AsyncDisposable {
   #rulesOf(user: string, operations: readonly ("describe" | "write" | "read")[]) {
     return operations.flatMap((operation) => {
       const core = (operation === "read" ? (["topic", "group"] as const) : (["topic"] as const)).map((resource) => ({ resource, name: this.topic }));
+      if (operation === "read") core.push({ resource: "group", name: `${this.topic}-*` });
       const own = this.#driver.objects?.permissionOf(operation, this.topic);
       return [...core, ...(own === undefined ? [] : [own])].map((object) => ({ principal: `user:${user}`, operation, ...object }));
     });
@@ -123,7 +126,8 @@ export class Scene implements AsyncDisposable {
       security.createToken({ user: name }),
       security.changeRules({ add: this.#rulesOf(name, ["describe", "write", "read"]) }),
     ]);
-    return { name, tokenId: id, credentials: { token: secret } };
+    const key = this.#driver.usesAccessKeys ? await security.createToken({ user: name, accessKey: true }) : undefined;
+    return { name, apiToken: secret, tokenId: key?.id ?? id, credentials: { token: key === undefined ? secret : `${key.id} ${key.secret}` } };
   }
 
   /** Returns the broker for the clients. */

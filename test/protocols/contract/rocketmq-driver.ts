@@ -1,0 +1,54 @@
+/** Each subscription has a group of its own, so that it gets all records. */
+import assert from "node:assert/strict";
+import { Code, messagingService, type Status } from "../../../src/protocols/rocketmq/messages.js";
+import { signedHeaders } from "../../support/rocketmq/signed-headers.js";
+import { type Driver, Refusal, type RefusalKind } from "./driver.js";
+import { GrpcConnection } from "./grpc-connection.js";
+import { subscriptionsByPolling } from "./polling.js";
+
+const KINDS: Readonly<Record<number, RefusalKind>> = {
+  [Code.UNAUTHORIZED]: "unauthenticated",
+  [Code.FORBIDDEN]: "denied",
+  [Code.MESSAGE_BODY_TOO_LARGE]: "too-large",
+  [Code.HA_NOT_AVAILABLE]: "unavailable",
+  [Code.TOPIC_NOT_FOUND]: "unavailable",
+  [Code.MASTER_PERSISTENCE_TIMEOUT]: "unavailable",
+};
+
+function check(status: Status | null): void {
+  const { code, message } = status ?? assert.fail("a response has a status");
+  if (code !== Code.OK) throw new Refusal(KINDS[code] ?? assert.fail(`${code}: ${message}`), message);
+}
+
+let ids = 0;
+
+export const rocketmqDriver: Driver = {
+  name: "RocketMQ",
+  protocol: "rocketmq",
+  needsLeader: false,
+  usesAccessKeys: true,
+  async connect({ credentials, ...options }) {
+    const [id, secret = ""] = credentials !== undefined && "token" in credentials ? credentials.token.split(" ") : [];
+    const [topic, group] = [{ name: options.topic }, { name: `${options.topic}-${++ids}` }];
+    const headers = { "x-mq-client-id": group.name, ...(id !== undefined && signedHeaders({ id, secret }, Date.now())) };
+    const connection = await GrpcConnection.open({ ...options, credentials: undefined }, headers);
+    return {
+      async write(value) {
+        const messages = [{ topic, body: Buffer.from(value), systemProperties: { messageId: `M${++ids}` } }];
+        check((await connection.call(messagingService.SendMessage, { messages })).status);
+      },
+      ...subscriptionsByPolling(async (_offset, { waits }) => {
+        const times = { invisibleDuration: { seconds: 3_600 }, longPollingTimeout: { seconds: waits ? 20 : 0 } };
+        const responses = connection.serverStream(messagingService.ReceiveMessage, { group, messageQueue: { topic }, batchSize: 1, ...times });
+        for (;;) {
+          const response = await responses.next();
+          if (response.content === "message") return [String(response.message.body)];
+          if (response.content !== "status") continue;
+          if (response.status.code === Code.MESSAGE_NOT_FOUND || response.status.code === Code.TOO_MANY_REQUESTS) return [];
+          check(response.status);
+        }
+      }),
+      close: () => connection.close(),
+    };
+  },
+};
