@@ -69,7 +69,7 @@ export interface ConfigureQueue {
   /** Settings that are left out keep their values. */
   readonly settings: Partial<QueueSettings>;
   /** Replaces defaults if the command creates the group. From feature level 9 on. */
-  readonly defaults?: Partial<Pick<QueueSettings, "abandonAfterMs" | "failuresMax" | "retryDelayMsMax" | "deadLetterTopic">>;
+  readonly defaults?: Partial<Pick<QueueSettings, "abandonAfterMs" | "failuresMax" | "retryDelayMsMax" | "deadLetterTopic" | "filter">>;
 }
 
 export interface DeleteQueue {

@@ -1,5 +1,10 @@
 /** The part of the table in `metrics.ts` for RocketMQ. */
 export const rocketmqMetrics = {
+  quire_rocketmq_filter_conflicts_total: {
+    type: "counter",
+    labels: [],
+    help: "Receives of RocketMQ consumers that were refused, because another consumer of their group uses another filter.",
+  },
   quire_rocketmq_requests_total: {
     type: "counter",
     labels: ["method", "code"],

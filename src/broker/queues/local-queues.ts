@@ -1,4 +1,3 @@
-import { Pollers } from "./receipts/pollers.js";
 import { QuireError } from "../../base/errors.js";
 import { QUEUES_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type Offset, offset, type ReplicaSetId } from "../../base/ids.js";
@@ -30,6 +29,7 @@ import { checksBatches, type Reservation } from "./message-limits/length-admissi
 import { type QueueOptions, type QueueServices, queueTime } from "./queue-services.js";
 import { queuesModule } from "./queues-module.js";
 import type { Demand, HeldSchedule, Loan } from "./queues-port.js";
+import { Pollers } from "./receipts/pollers.js";
 import { SharedTurns } from "./shared-turns.js";
 import { SlicedRounds } from "./sliced-rounds.js";
 import { signatureOf, type TenantAnswer, type TenantReport } from "./tenants/permit-messages.js";

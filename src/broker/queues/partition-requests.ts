@@ -1,6 +1,5 @@
 /** Answers the requests of operators and of polling workers for one partition of a group. */
 
-import { answerReceipt } from "./receipts/answer-receipt.js";
 import { unreachable } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
@@ -9,6 +8,7 @@ import type { Dispatcher } from "./dispatch/dispatcher.js";
 import { currentJob } from "./ids/current-job.js";
 import { listJobs } from "./list-jobs.js";
 import type { PartitionAnswer, PartitionRequest, PartitionRequests } from "./queues-port.js";
+import { answerReceipt } from "./receipts/answer-receipt.js";
 import { rescheduleJob } from "./reschedule-job.js";
 import { findJobs } from "./results/find-jobs.js";
 import { describeEnded, inspectJob } from "./results/inspect-job.js";

@@ -1,6 +1,5 @@
 /** The requests that queue groups answer, and what they need from the rest of the cluster. Requests and answers are plain data, so JSON can carry them. */
 
-import type { Attempt } from "./state/lease-deadlines.js";
 import type { DeathReason } from "../../base/amqp/death-reason.js";
 import type { ServedQueue } from "../../base/amqp/topology.js";
 import type { QuireError } from "../../base/errors.js";
@@ -11,6 +10,7 @@ import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { DecodedRecord } from "../formats/record-codec.js";
 import type { FlowAnswer, FlowKind, FlowRequest } from "./flows/flows-port.js";
 import type { Totals } from "./state/group-state.js";
+import type { Attempt } from "./state/lease-deadlines.js";
 import type { DeadReason } from "./state/queue-steps.js";
 import type { TenantAnswer, TenantReport } from "./tenants/permit-messages.js";
 

@@ -1,7 +1,9 @@
 /** What the handlers of RocketMQ's methods get from the server, and what they give to it. */
+
 import type { Logger, Metrics } from "../../base/ports.js";
 import type { Routing } from "../../routing/routing.js";
 import type { SessionCall } from "../../security/session-call.js";
+import type { Consumers } from "./consume/consumers.js";
 import type { Init, Proto, ReceiveMessageRequest, ReceiveMessageResponse, TelemetryCommand, UnaryName } from "./messages.js";
 
 export interface RocketmqSettings {
@@ -19,10 +21,7 @@ export interface RocketmqEdge {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly settings: RocketmqSettings;
-  /** Aborted with SHUTTING_DOWN when the broker begins to stop. */
-  readonly stopped: AbortSignal;
-  /** Calls `closed` when the connection from `call.caller.address` closes, or at once if it is closed. Each call adds a listener until then. */
-  whenDisconnected(address: string, closed: () => void): void;
+  readonly consumers: Consumers;
 }
 
 /** A call that has passed the login. Its handler checks permissions and charges quotas. The signal is aborted at every end, also after a success. */

@@ -2,6 +2,7 @@
  * The messages of `apache.rocketmq.v2`, decoded by the rules in wire/messages/messages.ts. The build generates their types from the files in proto/.
  * A message to the client is an `Init`, in which every field may be left out.
  */
+
 import type { MessageTypeDefinition } from "@grpc/proto-loader";
 import type { IEnum } from "protobufjs";
 import type { MethodDescriptor } from "../../wire/descriptors.js";
@@ -11,6 +12,7 @@ import type { Code as CodeValues } from "../../wire/generated/apache/rocketmq/v2
 import type { DigestType as DigestTypeValues } from "../../wire/generated/apache/rocketmq/v2/DigestType.js";
 import type { Encoding as EncodingValues } from "../../wire/generated/apache/rocketmq/v2/Encoding.js";
 import type { FilterType as FilterTypeValues } from "../../wire/generated/apache/rocketmq/v2/FilterType.js";
+import type { Language as LanguageValues } from "../../wire/generated/apache/rocketmq/v2/Language.js";
 import type { MessageType as MessageTypeValues } from "../../wire/generated/apache/rocketmq/v2/MessageType.js";
 import type { Permission as PermissionValues } from "../../wire/generated/apache/rocketmq/v2/Permission.js";
 import type { TransactionResolution as TransactionResolutionValues } from "../../wire/generated/apache/rocketmq/v2/TransactionResolution.js";
@@ -73,6 +75,7 @@ export const Code = valuesOf("Code") as typeof CodeValues;
 export const DigestType = valuesOf("DigestType") as typeof DigestTypeValues;
 export const Encoding = valuesOf("Encoding") as typeof EncodingValues;
 export const FilterType = valuesOf("FilterType") as typeof FilterTypeValues;
+export const Language = valuesOf("Language") as typeof LanguageValues;
 export const MessageType = valuesOf("MessageType") as typeof MessageTypeValues;
 export const Permission = valuesOf("Permission") as typeof PermissionValues;
 export const TransactionResolution = valuesOf("TransactionResolution") as typeof TransactionResolutionValues;

@@ -1,4 +1,5 @@
 /** Serves the handlers of service.ts on a port. */
+
 import type { handleBidiStreamingCall, handleServerStreamingCall, handleUnaryCall } from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import { KIB, MIB } from "../../base/limits.js";
@@ -8,6 +9,7 @@ import { GrpcListener, type GrpcListenerParts } from "../../listener/grpc/grpc-l
 import type { ServerStream } from "../../listener/grpc/server-stream.js";
 import type { Listener } from "../../listener/listener.js";
 import { clientIdIn, withNamespace } from "./call-headers.js";
+import { createConsumers } from "./consume/consumers.js";
 import { LOGIN_MESSAGES, secretOf } from "./credentials.js";
 import type { ReceiveHandler, RocketmqCall, RocketmqEdge, RocketmqSettings, TelemetryHandler } from "./edge.js";
 import {
@@ -53,7 +55,8 @@ export function rocketmqListener(parts: GrpcListenerParts, settings: RocketmqSet
       call.clientId = clientIdIn(call.headers);
     },
   });
-  const edge: RocketmqEdge = { routing, logger, metrics, settings, stopped: listener.stopped, whenDisconnected: listener.live.whenDisconnected };
+  const consumers = createConsumers({ routing, stopped: listener.stopped, whenDisconnected: listener.live.whenDisconnected });
+  const edge: RocketmqEdge = { routing, logger, metrics, settings, consumers };
   const served = Object.entries(messagingService).map(([name, { path, requestStream, responseStream }]) => {
     const method = { name, listener, edge, count: counterOf(metrics, name) };
     methods.set(path, method);

@@ -9,7 +9,16 @@ import type { FlowAnswer, FlowKind, FlowRequest } from "../../broker/queues/flow
 import type { LocalQueue } from "../../broker/queues/local-queue.js";
 import { answerRequest } from "../../broker/queues/partition-requests.js";
 import { reportOf } from "../../broker/queues/queue-report.js";
-import type { Attempt, Demand, LeaseDelivery, Loan, PartitionAnswer, PartitionRequest, PartitionRequests, QueueReport } from "../../broker/queues/queues-port.js";
+import type {
+  Attempt,
+  Demand,
+  LeaseDelivery,
+  Loan,
+  PartitionAnswer,
+  PartitionRequest,
+  PartitionRequests,
+  QueueReport,
+} from "../../broker/queues/queues-port.js";
 import { type JobsWait, untilEnded, type WaitEnd } from "../../broker/queues/results/until-ended.js";
 import { type TakeTerms, takeJobs } from "../../broker/queues/take-jobs.js";
 import type { TenantAnswer, TenantReport } from "../../broker/queues/tenants/permit-messages.js";

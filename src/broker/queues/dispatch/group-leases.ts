@@ -1,4 +1,3 @@
-import { DeadlineWatch, deadlineAfter } from "../receipts/deadline-watch.js";
 import { RATE_MEMORY_LEVEL } from "../../../base/feature-level.js";
 import { isStrict } from "../../../base/queues/queue-settings.js";
 import { OffsetSet } from "../../formats/offset-set.js";
@@ -6,6 +5,7 @@ import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { StepOutcome } from "../leader/step-writer.js";
 import { timeUnknown } from "../queue-services.js";
 import type { Attempt, Settlement, Taker, Verdict } from "../queues-port.js";
+import { DeadlineWatch, deadlineAfter } from "../receipts/deadline-watch.js";
 import { reportedBy } from "../results/reported-by.js";
 import { forEachRun } from "../state/for-each-run.js";
 import type { GroupState } from "../state/group-state.js";

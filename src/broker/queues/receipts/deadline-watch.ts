@@ -1,7 +1,7 @@
-import type { Attempt } from "../queues-port.js";
 import { InFlightMap } from "../../../base/algorithms/in-flight-map.js";
 import type { Expiring, Slot } from "../../partition/deadlines.js";
 import type { QueueServices } from "../queue-services.js";
+import type { Attempt } from "../queues-port.js";
 import type { GroupState } from "../state/group-state.js";
 import type { Deadline, LeaseDeadlines } from "../state/lease-deadlines.js";
 

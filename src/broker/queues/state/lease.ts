@@ -1,6 +1,6 @@
-import type { Deadline, LeaseDeadlines } from "./lease-deadlines.js";
 import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 import type { TenantState } from "../tenants/tenant-state.js";
+import type { Deadline, LeaseDeadlines } from "./lease-deadlines.js";
 import type { OwnRetries } from "./own-retries.js";
 
 export interface LeaseTerms {

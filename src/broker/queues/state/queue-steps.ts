@@ -3,7 +3,6 @@
  * A step is checked when it is applied, because other steps may have been applied since the leader chose it. It then skips the offsets that it does not fit.
  */
 
-import type { DeadlineStep, LeaseDeadlines } from "./lease-deadlines.js";
 import type { EncodedResults } from "../../../base/queues/job-results.js";
 import { fromDifferences, toDifferences } from "../../formats/bytes.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
@@ -12,6 +11,7 @@ import type { FlowStep, ImportFlowsStep } from "../flows/flow-steps.js";
 import type { FinishedStep } from "../results/finished-steps.js";
 import type { TenantStep } from "../tenants/tenant-state.js";
 import type { AmqpStep } from "./amqp-group-state.js";
+import type { DeadlineStep, LeaseDeadlines } from "./lease-deadlines.js";
 import type { OwnRetries } from "./own-retries.js";
 import type { PassScheduleStep } from "./scheduled-jobs.js";
 

@@ -1,0 +1,29 @@
+/** Finds out which consumers are alive. A consumer lives while it has a Telemetry stream to any broker. */
+import { countdown, ownCall } from "../../../base/call-context.js";
+import { askBroker, type PeerAnswer, type PeerRequest } from "../../../routing/queues/peer-requests.js";
+import type { Routing } from "../../../routing/routing.js";
+import type { RocketmqCall } from "../edge.js";
+
+const ANSWER_MS = 1_000;
+/** The end of a client id is its unique part. */
+const CLIENT_ID_LENGTH_MAX = 100;
+
+/** Returns the name of a consumer in queue groups. It includes the user, so that no other user can act as this consumer. */
+export const workerOf = ({ clientId, caller: { principal } }: RocketmqCall): string =>
+  clientId.slice(-CLIENT_ID_LENGTH_MAX).replaceAll(" ", "_") + (principal === undefined ? "" : ` (${principal})`);
+
+/** Returns the answers of the brokers that give one. */
+export async function askAll<Kind extends "connected" | "users">(
+  routing: Routing,
+  request: PeerRequest<Kind> & { readonly kind: Kind },
+): Promise<PeerAnswer<Kind>[]> {
+  const context = ownCall(countdown(routing.clock, ANSWER_MS));
+  const outcomes = await Promise.allSettled(routing.view.brokers().map(({ nodeId }) => askBroker<Kind>(routing, nodeId, request, context)));
+  return outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value as PeerAnswer<Kind>] : []));
+}
+
+export async function liveAmong(routing: Routing, named: readonly string[]): Promise<ReadonlySet<string>> {
+  const workers = [...new Set(named)];
+  if (workers.every((worker) => routing.queues.pollers.isConnected(worker))) return new Set(workers);
+  return new Set((await askAll(routing, { kind: "connected", workers })).flat());
+}
