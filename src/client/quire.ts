@@ -1,56 +1,42 @@
 import { checkTopicName } from "../base/names.js";
 import { aborted, pause } from "../base/waiting.js";
-import { Admin } from "./admin/admin.js";
 import { AmqpAdmin } from "./admin/amqp.js";
 import { ClientConnections } from "./admin/client-connections.js";
 import type { ClusterDescription } from "./admin/cluster-description.js";
-import { Groups } from "./admin/groups.js";
+import type { Groups } from "./admin/groups.js";
 import { MqttAdmin } from "./admin/mqtt.js";
 import { Operations } from "./admin/operations.js";
-import { Security } from "./admin/security.js";
-import { Statistics } from "./admin/statistics.js";
+import type { Security } from "./admin/security.js";
+import type { Statistics } from "./admin/statistics.js";
 import type { TopicDescription } from "./admin/topic-description.js";
 import { Transactions } from "./admin/transactions.js";
 import type { BackupCalls } from "./backup/backup-calls.js";
+import { type ClientParts, createClientParts } from "./client-parts.js";
 import { type CloseOnSignalOptions, closeOnSignal } from "./close-on-signal.js";
 import type { BatchCompressor } from "./compression/batch-compressor.js";
 import type { CallLimits } from "./connection/calls.js";
-import { Connections, closedError } from "./connection/connections.js";
-import { Metadata } from "./connection/metadata.js";
-import { throttleDial } from "./connection/throttle-dial.js";
+import { closedError } from "./connection/connections.js";
 import { type ConsumeSubscription, type ConsumeTopicsOptions, resolveTopicsOptions } from "./consume/consume-options.js";
 import type { Consumer } from "./consume/consumer.js";
-import { Consumers } from "./consume/consumers.js";
-import { MemberHandles } from "./consume/member-handles.js";
 import { Copier } from "./copy/copier.js";
 import type { Handler, TransactionalHandler } from "./handlers/handler.js";
 import type { ClientOptions } from "./options/connect-options.js";
 import { checkNames } from "./options/option-checks.js";
-import { Producer } from "./produce/producer.js";
-import { TopicWriter } from "./produce/topic-writer.js";
-import { TopicWriters } from "./produce/topic-writers.js";
 import { type ListQueuesOptions, listQueues } from "./queue/queue.js";
 import type { QueueDescription } from "./queue/queue-description.js";
-import { ResultWaits } from "./queue/result-waits.js";
-import { type ScheduleDescription, Schedules } from "./queue/schedules.js";
+import type { ScheduleDescription } from "./queue/schedules.js";
 import type { Worker } from "./queue/worker.js";
-import { Workers } from "./queue/workers.js";
-import { OffsetLookup } from "./read/offset-lookup.js";
 import { Schemas } from "./registry/schemas.js";
-import { type ReplyTopic, replyTopicName, unconverted } from "./request/reply-topic.js";
-import { Requester } from "./request/requester.js";
-import { Responders } from "./request/responders.js";
+import { replyTopicName, unconverted } from "./request/reply-topic.js";
 import { SCHEMA_NAMES, type SchemaTopicOptions } from "./schema/schema-options.js";
 import { TopicSchema } from "./schema/topic-schema.js";
 import type { ClientPorts } from "./shared/client-ports.js";
 import { json, type Serializer } from "./shared/serializers.js";
 import { Topic } from "./topic.js";
-import { Tracing } from "./tracing/tracing.js";
 import { checkTransactionsEnabled } from "./transaction/check-transactions-enabled.js";
-import { Committer } from "./transaction/committer.js";
 import type { Flow, FlowResult } from "./transaction/flow-plan.js";
 import type { Transaction } from "./transaction/transaction.js";
-import { type TransactionOptions, type TransactionResult, TransactionRunner } from "./transaction/transaction-runner.js";
+import type { TransactionOptions, TransactionResult } from "./transaction/transaction-runner.js";
 
 export interface TopicOptions<Value> {
   /** Converts values to bytes and back. Default: `json()`. */
@@ -71,95 +57,35 @@ const TOPIC_NAMES = ["serializer", ...SCHEMA_NAMES];
 
 /** A client that is connected to a cluster. `connect` creates it. */
 export class Quire implements AsyncDisposable {
-  readonly #options: ClientOptions;
-  readonly #ports: ClientPorts;
-  readonly #connections: Connections;
-  readonly #metadata: Metadata;
-  readonly #producer: Producer;
-  readonly #committer: Committer;
-  readonly #transactionRunner: TransactionRunner;
-  readonly #admin: Admin;
-  readonly #offsets: OffsetLookup;
-  readonly #writers: TopicWriters;
-  readonly #members: MemberHandles;
-  readonly #consumers: Consumers;
-  readonly #workers: Workers;
-  readonly #resultWaits: ResultWaits;
-  readonly #schedules: Schedules;
-  readonly #requester: Requester;
-  readonly #responders: Responders;
-  readonly #replyTopicOf = (topic: string): ReplyTopic => this.topic(replyTopicName(topic), { serializer: unconverted });
-  readonly #groups: Groups;
-  readonly #statistics: Statistics;
-  readonly #security: Security;
-  readonly #tracing: Tracing;
+  readonly #parts: ClientParts;
   readonly #closing = new AbortController();
   /** Aborted to end all waits of `close`. */
   readonly #givingUp = new AbortController();
-  readonly #topicOfBytes = (name: string): Topic<Uint8Array | undefined> => this.topic(name, { serializer: unchanged });
   readonly #releaseProcess: () => void;
   #closed: Promise<void> | undefined;
 
   /** @internal */
-  constructor(options: ClientOptions, givenPorts: ClientPorts, compressor?: BatchCompressor) {
-    this.#tracing = new Tracing(options);
-    const processName = (): string => options.clientId || givenPorts.processName();
-    const ports = { ...givenPorts, processName, dial: this.#tracing.dial(throttleDial(givenPorts.dial, options)) };
-    this.#options = options;
-    this.#ports = ports;
-    this.#connections = new Connections({ ...options, clientId: processName().replace(/[^!-~]+/g, "-") }, ports);
-    this.#metadata = new Metadata(options, ports, this.#connections, this.#closing.signal);
-    this.#producer = new Producer(options, ports, this.#metadata, this.#connections, compressor);
-    const create = (topic: string): TopicWriter => new TopicWriter(topic, options, ports, this.#metadata, this.#producer);
-    this.#writers = new TopicWriters({ create, buffer: this.#producer.buffer, clock: ports.clock });
-    this.#admin = new Admin(this.#metadata, options.adminTimeoutMs);
-    this.#offsets = new OffsetLookup(this.#metadata, options, ports);
-    this.#groups = new Groups(this.#metadata, options.adminTimeoutMs);
-    this.#statistics = new Statistics(this.#metadata);
-    this.#security = new Security(this.#metadata.calls, options);
-    const { signal: closing } = this.#closing;
-    const committer = new Committer({ options, ports, metadata: this.#metadata, connections: this.#connections, producer: this.#producer, closing });
-    this.#committer = committer;
-    this.#transactionRunner = new TransactionRunner(committer, ports.clock, options);
-    this.#schedules = new Schedules(this.#metadata, options.adminTimeoutMs);
-    this.#members = new MemberHandles(options, ports, this.#metadata, this.#connections);
-    const shared = {
+  constructor(options: ClientOptions, ports: ClientPorts, compressor?: BatchCompressor) {
+    this.#parts = createClientParts({
       options,
       ports,
-      metadata: this.#metadata,
-      connections: this.#connections,
-      members: this.#members,
-      tracing: this.#tracing,
-      committer,
-      closing,
-    };
-    this.#resultWaits = new ResultWaits(shared);
-    this.#workers = new Workers({ ...shared, transactions: this.#transactionRunner });
-    this.#consumers = new Consumers({
-      ...shared,
-      transactions: this.#transactionRunner,
-      topicOfBytes: this.#topicOfBytes,
+      compressor,
+      closing: this.#closing.signal,
+      topicOfBytes: (name) => this.topic(name, { serializer: unchanged }),
+      replyTopicOf: (topic) => this.topic(replyTopicName(topic), { serializer: unconverted }),
     });
-    this.#requester = new Requester({ ...shared, logger: options.logger, replyTopicOf: this.#replyTopicOf });
-    this.#responders = new Responders(ports.clock);
     this.#releaseProcess = ports.hold();
   }
 
   /** @internal */
   start(signal: AbortSignal | undefined): Promise<void> {
-    return this.#metadata.start(signal);
+    return this.#parts.metadata.start(signal);
   }
 
   /** Returns the calls for `quire backup` and `quire restore`. @internal */
   async backupCalls(): Promise<BackupCalls> {
     const { BackupCalls } = await import("./backup/backup-calls.js");
-    return new BackupCalls({
-      options: this.#options,
-      ports: this.#ports,
-      metadata: this.#metadata,
-      connections: this.#connections,
-      closing: this.#closing.signal,
-    });
+    return new BackupCalls(this.#parts);
   }
 
   /** Aborted when the client has closed. @internal */
@@ -168,14 +94,14 @@ export class Quire implements AsyncDisposable {
   }
 
   get clusterId(): string {
-    return this.#metadata.cache.clusterId;
+    return this.#parts.metadata.cache.clusterId;
   }
 
   /** The state of the client. Reading it sends no request. */
   get state(): ClientState {
     if (this.#closing.signal.aborted) return "closed";
     if (this.#closed !== undefined) return "closing";
-    return this.#metadata.isConnected ? "ready" : "disconnected";
+    return this.#parts.metadata.isConnected ? "ready" : "disconnected";
   }
 
   /** Whether `state` is `ready`: the answer to a readiness probe. */
@@ -185,12 +111,12 @@ export class Quire implements AsyncDisposable {
 
   /** The object that administers users, API tokens, access rules and quotas, and tells as which user this client is logged in. */
   get security(): Security {
-    return this.#security;
+    return this.#parts.security;
   }
 
   /** The object that drains and removes brokers, and moves partitions between them. */
   get admin(): Operations {
-    return new Operations(this.#metadata, this.#options.adminTimeoutMs, this.#ports.clock, this.#closing.signal);
+    return new Operations(this.#parts.metadata, this.#parts.options.adminTimeoutMs, this.#parts.ports.clock, this.#closing.signal);
   }
 
   /**
@@ -209,27 +135,33 @@ export class Quire implements AsyncDisposable {
     checkTopicName(name);
     checkNames("topic", options, TOPIC_NAMES);
     const schema = SCHEMA_NAMES.some((option) => options[option] !== undefined)
-      ? new TopicSchema(options as SchemaTopicOptions<unknown, unknown>, { topic: name, logger: this.#options.logger, topicOfBytes: this.#topicOfBytes })
+      ? new TopicSchema(options as SchemaTopicOptions<unknown, unknown>, {
+          topic: name,
+          logger: this.#parts.options.logger,
+          topicOfBytes: this.#parts.topicOfBytes,
+        })
       : undefined;
+    const parts = this.#parts;
+    // A spread would be slower, and programs call this method for each record.
     return new Topic({
       topic: name,
       serializer: schema ?? options.serializer ?? json(),
-      options: this.#options,
-      ports: this.#ports,
-      metadata: this.#metadata,
-      connections: this.#connections,
-      closing: this.#closing.signal,
-      writers: this.#writers,
-      admin: this.#admin,
-      offsets: this.#offsets,
-      consumers: this.#consumers,
-      workers: this.#workers,
-      resultWaits: this.#resultWaits,
-      schedules: this.#schedules,
-      requester: this.#requester,
-      responders: this.#responders,
-      replyTopicOf: this.#replyTopicOf,
-      tracing: this.#tracing,
+      options: parts.options,
+      ports: parts.ports,
+      metadata: parts.metadata,
+      connections: parts.connections,
+      closing: parts.closing,
+      writers: parts.writers,
+      admin: parts.admin,
+      offsets: parts.offsets,
+      consumers: parts.consumers,
+      workers: parts.workers,
+      resultWaits: parts.resultWaits,
+      schedules: parts.schedules,
+      requester: parts.requester,
+      responders: parts.responders,
+      replyTopicOf: parts.replyTopicOf,
+      tracing: parts.tracing,
     });
   }
 
@@ -251,7 +183,11 @@ export class Quire implements AsyncDisposable {
     handler: TransactionalHandler<Value>,
     options: ConsumeTopicsOptions<Value> = {},
   ): Promise<Consumer> {
-    return await this.#consumers.start(resolveTopicsOptions(group, subscription, options), options.serializer ?? json<Value>(), handler as Handler<Value>);
+    return await this.#parts.consumers.start(
+      resolveTopicsOptions(group, subscription, options),
+      options.serializer ?? json<Value>(),
+      handler as Handler<Value>,
+    );
   }
 
   /**
@@ -266,8 +202,8 @@ export class Quire implements AsyncDisposable {
     run: (tx: Transaction) => Returned | PromiseLike<Returned>,
     options: TransactionOptions = {},
   ): Promise<TransactionResult<Returned>> {
-    checkTransactionsEnabled(this.#metadata);
-    return await this.#transactionRunner.run(run, options);
+    checkTransactionsEnabled(this.#parts.metadata);
+    return await this.#parts.transactionRunner.run(run, options);
   }
 
   /**
@@ -281,62 +217,67 @@ export class Quire implements AsyncDisposable {
 
   /** Returns the object that copies partitions with their offsets. @internal */
   copier(): Copier {
-    return new Copier(this.#metadata, this.#ports);
+    return new Copier(this.#parts.metadata, this.#parts.ports);
   }
 
   /** Returns the object that lists and closes the connections of all clients of the cluster. */
   connections(): ClientConnections {
-    return new ClientConnections(this.#metadata);
+    return new ClientConnections(this.#parts.metadata);
   }
 
   /** Returns the object that administers the virtual hosts, policies, exchanges, queues and bindings of AMQP. */
   amqp(): AmqpAdmin {
-    return new AmqpAdmin(this.#metadata.calls, this.#options);
+    return new AmqpAdmin(this.#parts.metadata.calls, this.#parts.options);
   }
 
   /** Returns the object that administers MQTT. */
   mqtt(): MqttAdmin {
-    return new MqttAdmin(this.#metadata.calls, this.#options);
+    return new MqttAdmin(this.#parts.metadata.calls, this.#parts.options);
   }
 
   /** Returns the object that lists and aborts open transactions. */
   transactions(): Transactions {
-    return new Transactions(this.#metadata, this.#options.adminTimeoutMs);
+    return new Transactions(this.#parts.metadata, this.#parts.options.adminTimeoutMs);
   }
 
   /** Returns the object that lists, describes, resets and deletes consumer groups. */
   groups(): Groups {
-    return this.#groups;
+    return this.#parts.groups;
   }
 
   /** Returns the queue groups with the numbers of their jobs, sorted by topic and name. `Topic.queue` administers one of them. */
   queues(options: ListQueuesOptions = {}): Promise<readonly QueueDescription[]> {
-    return listQueues(this.#metadata, options);
+    return listQueues(this.#parts.metadata, options);
   }
 
   /** Returns the schedules of one topic, or of all, sorted by topic and name. */
   schedules({ topic = "", ...limits }: CallLimits & { readonly topic?: string } = {}): Promise<readonly ScheduleDescription[]> {
-    return this.#schedules.list(topic, limits);
+    return this.#parts.schedules.list(topic, limits);
   }
 
   /** Returns the object that keeps JSON Schemas and Protobuf files in the cluster, and checks their changes. */
   schemas(): Schemas {
-    return new Schemas({ topicOf: (name) => this.topic(name), ports: this.#ports, timeoutMs: this.#options.adminTimeoutMs, closing: this.#closing.signal });
+    return new Schemas({
+      topicOf: (name) => this.topic(name),
+      ports: this.#parts.ports,
+      timeoutMs: this.#parts.options.adminTimeoutMs,
+      closing: this.#closing.signal,
+    });
   }
 
   /** Returns the object that reports rates, sizes, lag, problems and their history. */
   statistics(): Statistics {
-    return this.#statistics;
+    return this.#parts.statistics;
   }
 
   /** Returns the topics whose names begin with `prefix`, sorted by name. Default: all topics. */
   topics({ prefix = "", ...limits }: CallLimits & { readonly prefix?: string } = {}): Promise<readonly TopicDescription[]> {
-    return this.#admin.listTopics(prefix, limits);
+    return this.#parts.admin.listTopics(prefix, limits);
   }
 
   /** Returns the state of the cluster, its brokers and its incomplete replicas. Can take a few seconds if a replica is incomplete. */
   cluster(limits: CallLimits = {}): Promise<ClusterDescription> {
-    return this.#admin.describeCluster(limits);
+    return this.#parts.admin.describeCluster(limits);
   }
 
   /**
@@ -346,17 +287,17 @@ export class Quire implements AsyncDisposable {
    * @throws QuireError FEATURE_LEVEL_UNSUPPORTED if a broker is not connected or does not support the level
    */
   async raiseFeatureLevel(limits: CallLimits = {}): Promise<number> {
-    const level = await this.#admin.raiseFeatureLevel(limits);
-    this.#metadata.cache.featureLevel = level;
+    const level = await this.#parts.admin.raiseFeatureLevel(limits);
+    this.#parts.metadata.cache.featureLevel = level;
     return level;
   }
 
   /** Resolves when every record that was sent before this call is acknowledged or rejected. */
   async flush(): Promise<void> {
-    const writers = this.#writers.all();
+    const writers = this.#parts.writers.all();
     const round = async (): Promise<void> => {
       await Promise.all(writers.map((writer) => writer.lookupsDone()));
-      await this.#producer.flush();
+      await this.#parts.producer.flush();
     };
     await round();
     // A record can wait for the lookup of its topic, then for room in the send buffer, and then for the lookup of its partition. The second round covers the
@@ -397,26 +338,27 @@ export class Quire implements AsyncDisposable {
 
   /** Closes some workers in the order in which `close` would. @internal */
   closeWorkers(workers: readonly Worker[], timeoutMs: number | undefined): Promise<void> {
-    return this.#responders.closeLast(workers, timeoutMs);
+    return this.#parts.responders.closeLast(workers, timeoutMs);
   }
 
   async #close({ handlersMs, recordsMs }: Readonly<Record<"handlersMs" | "recordsMs", number | undefined>>): Promise<void> {
+    const { consumers, workers, responders, members, producer, transactionRunner, writers, committer, connections, ports } = this.#parts;
     const givenUp = aborted(this.#givingUp.signal);
-    const consumersClosed = this.#consumers.close(handlersMs);
-    const workersClosed = this.#responders.closeLast(this.#workers.stop(), handlersMs, this.#consumers.hasAny ? consumersClosed : undefined);
+    const consumersClosed = consumers.close(handlersMs);
+    const workersClosed = responders.closeLast(workers.stop(), handlersMs, consumers.hasAny ? consumersClosed : undefined);
     const handlersEnded = Promise.all([consumersClosed, workersClosed]);
     // The handlers of running consumers and workers may still send records. Without them, new records are refused immediately.
-    if (this.#consumers.hasAny || this.#workers.hasAny) await Promise.race([handlersEnded, givenUp]);
-    this.#members.close();
-    this.#producer.stop();
-    const flushed = Promise.all([this.flush(), this.#transactionRunner.stop()]);
-    const timeout = recordsMs === undefined ? givenUp : pause(this.#ports.clock, recordsMs, this.#closing.signal);
+    if (consumers.hasAny || workers.hasAny) await Promise.race([handlersEnded, givenUp]);
+    members.close();
+    producer.stop();
+    const flushed = Promise.all([this.flush(), transactionRunner.stop()]);
+    const timeout = recordsMs === undefined ? givenUp : pause(ports.clock, recordsMs, this.#closing.signal);
     await Promise.race([flushed, timeout, givenUp]);
-    for (const writer of this.#writers.all()) writer.close();
-    this.#producer.close();
+    for (const writer of writers.all()) writer.close();
+    producer.close();
     this.#closing.abort(closedError());
-    this.#committer.close();
-    this.#connections.close();
+    committer.close();
+    connections.close();
     this.#releaseProcess();
   }
 }

@@ -66,6 +66,11 @@ test("callers share a request to the controller, but not one that began before t
   assert.deepEqual(await late, [true, true]);
 });
 
+test("below feature level 9, an access key is refused, because older brokers would drop its secret", async (context) => {
+  const key: AccessCommand = { kind: "create-token", user: "alice", id: "id", hash: "", secret: "secret", description: "", lifetimeMs: 0 };
+  await refusal("FEATURE_LEVEL_UNSUPPORTED", () => changeAccess(start(context).asked.routing, key, call));
+});
+
 test("below feature level 5, a controller of an older release gets no request that it does not know", async (context) => {
   const { asked, unanswered } = start(context);
   asked.view.featureLevel = TRANSACTIONS_LEVEL;
