@@ -386,6 +386,16 @@ groups:
           effect: Consumers and workers get no later records of its partitions until it ends.
           first_step: Run `quire transaction list`, which names the program and the partitions, then `quire transaction abort ID`. If that fails, run `quire cluster status`.
 
+      - alert: QuireHalfMessagesDead
+        expr: sum by (cluster, topic) (quire_half_messages{state="dead"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Topic {{ $labels.topic }} has dead half messages ({{ $value | humanize }} in all)
+          cause: No RocketMQ producer of the sending user was connected during the checks, or its transaction checker gave no outcome.
+          effect: Consumers do not get these messages. A partition that fills up with them refuses new transactional messages.
+          first_step: Run `quire half-message list TOPIC --state dead`, look up each outcome in the producer's database, and commit or discard the message.
+
   - name: quire-mqtt
     interval: 5s
     rules:

@@ -46,6 +46,7 @@ export type {
   KafkaGroupDetails,
 } from "./admin/group-description.js";
 export type { GroupOptions, Groups, ResetGroupOptions, ResetPartition } from "./admin/groups.js";
+export type { HalfMessage, HalfMessageCounts, HalfMessagePage, HalfMessages, ListHalfMessagesOptions } from "./admin/half-messages.js";
 export type { BrokerLoad, BrokerProgress, MoveDescription, MoveList, MovePlan, MoveTotals, PartitionTarget, PlannedMove } from "./admin/move-description.js";
 export type { MqttAdmin, MqttMapOptions, MqttMappingsRequest } from "./admin/mqtt.js";
 export type { MqttClientsOptions, MqttGroupsOptions, MqttPage, MqttRetainedOptions, MqttRetainedPage } from "./admin/mqtt-lists.js";

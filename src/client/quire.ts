@@ -4,6 +4,7 @@ import { AmqpAdmin } from "./admin/amqp.js";
 import { ClientConnections } from "./admin/client-connections.js";
 import type { ClusterDescription } from "./admin/cluster-description.js";
 import type { Groups } from "./admin/groups.js";
+import { HalfMessages } from "./admin/half-messages.js";
 import { MqttAdmin } from "./admin/mqtt.js";
 import { Operations } from "./admin/operations.js";
 import type { Security } from "./admin/security.js";
@@ -238,6 +239,11 @@ export class Quire implements AsyncDisposable {
   /** Returns the object that lists and aborts open transactions. */
   transactions(): Transactions {
     return new Transactions(this.#parts.metadata, this.#parts.options.adminTimeoutMs);
+  }
+
+  /** Returns the object that lists, commits and discards the half messages of RocketMQ producers. */
+  halfMessages(): HalfMessages {
+    return new HalfMessages(this.#parts.metadata.calls, this.#parts.options.adminTimeoutMs);
   }
 
   /** Returns the object that lists, describes, resets and deletes consumer groups. */

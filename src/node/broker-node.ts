@@ -32,6 +32,7 @@ import { createRequestRouting } from "./create-request-routing.js";
 import { createStatistics } from "./create-statistics.js";
 import { endAll } from "./end-all.js";
 import { followBrokers } from "./follow-brokers.js";
+import { addHalfMessageMetrics } from "./half-message-metrics.js";
 import { handOverAll } from "./hand-over.js";
 import { Listeners } from "./listeners.js";
 import { addMoveGauges } from "./move-gauges.js";
@@ -83,6 +84,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });
   addAmqpMetrics(metrics, routing, () => statistics.own.latest()?.queues ?? []);
   addMqttMetrics(metrics, routing);
+  addHalfMessageMetrics(metrics, dataPlane.halfMessages);
   addBrokerGauges(context, { view, replicas, network, dataPlane, clientServer });
   return {
     metadata,

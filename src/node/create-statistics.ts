@@ -67,6 +67,7 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
     queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, clock }),
     heldSchedules: () => dataPlane.queues.heldSchedules,
     mqtt: () => routing.mqtt.operator.local.report(),
+    halfMessages: () => dataPlane.halfMessages.report(),
     incomplete: new IncompleteReplicas(view, clock),
     followerDelays: durations.followerDelays,
     resources,

@@ -2,8 +2,10 @@
  * The statistics that a broker reports about itself and about the partitions that it leads. Other brokers receive them as `ReportStatisticsResponse` and
  * `ReportPartitionsResponse` (peer.proto), whose decoded form is the same.
  */
+
 import type { MqttReport } from "../base/mqtt/losses.js";
 import type { HeldSchedule } from "../broker/queues/queues-port.js";
+import type { HalfMessageCount } from "./half-message-counts.js";
 import type { Traffic } from "./traffic.js";
 
 /** The resources that a broker uses. */
@@ -59,6 +61,8 @@ export interface BrokerReport extends ResourceReport, SecurityReport {
   readonly heldSchedules?: readonly HeldSchedule[];
   /** Null from a release without MQTT. */
   readonly mqtt?: MqttReport | null;
+  /** The half messages in the partitions that the broker leads, by topic. */
+  readonly halfMessages?: readonly HalfMessageCount[];
   /** All other brokers, as the replication to them shows. */
   readonly followers: readonly FollowerReport[];
 }

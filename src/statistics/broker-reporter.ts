@@ -11,6 +11,7 @@ import type { ReplicaManager } from "../replica/replica-ports.js";
 import type { BrokerReport, FollowerReport, PartitionReport, PartitionsQuery, SecurityReport, TopicReport } from "./broker-report.js";
 import type { FollowerDelays } from "./follower-delays.js";
 import type { GroupLags, MeasuredLags } from "./group-lags.js";
+import { countsByTopic, type HalfMessageCount } from "./half-message-counts.js";
 import type { IncompleteReplicas } from "./incomplete-replicas.js";
 import { type KafkaGroupLags, type MeasuredKafkaLags, NO_KAFKA_LAGS } from "./kafka-group-lags.js";
 import type { MeasuredQueue, QueueMeter } from "./queue-meter.js";
@@ -27,6 +28,7 @@ export interface BrokerReporterOptions {
   readonly queues: QueueMeter;
   readonly heldSchedules?: () => readonly HeldSchedule[];
   readonly mqtt?: () => MqttReport;
+  readonly halfMessages?: () => readonly HalfMessageCount[];
   readonly incomplete: IncompleteReplicas;
   readonly followerDelays: FollowerDelays;
   readonly resources: ResourceMeter;
@@ -156,6 +158,7 @@ export class BrokerReporter {
       queues: queues.map((queue) => queue.report),
       heldSchedules: this.#options.heldSchedules?.().slice(0, HELD_SCHEDULES_MAX) ?? [],
       mqtt: this.#options.mqtt?.() ?? null,
+      halfMessages: countsByTopic(this.#options.halfMessages?.() ?? []),
       followers,
     };
     this.#latest = { report, lags: measured, kafkaLags, queues };

@@ -159,6 +159,9 @@ export type TransactionService = {
   readonly EndTransaction: UnaryMethod<transaction.EndTransactionRequest, transaction.EndTransactionResponse>;
   readonly EndTransactions: BidiMethod<transaction.EndTransactionsRequest, transaction.EndTransactionsResponse>;
   readonly ListTransactions: UnaryMethod<messages.Empty, transaction.ListTransactionsResponse>;
+  readonly CountHalfMessages: UnaryMethod<messages.Empty, transaction.CountHalfMessagesResponse>;
+  readonly ListHalfMessages: UnaryMethod<transaction.ListHalfMessagesRequest, transaction.ListHalfMessagesResponse>;
+  readonly DecideHalfMessage: UnaryMethod<transaction.DecideHalfMessageRequest, messages.Empty>;
 };
 export const transactionService = service<TransactionService>("quire.v1.TransactionService", { Transact: { decodeRequest: decodeTransactRequest } });
 

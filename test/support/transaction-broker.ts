@@ -9,9 +9,9 @@ import { MemoryMetrics } from "./memory-metrics.js";
 import { Stubs } from "./stubs.js";
 
 /** Starts the only broker of a cluster in this process, with a topic `orders` of one partition, for tests that leave transactions open. */
-export async function startTransactionBroker(t: TestContext) {
+export async function startTransactionBroker(t: TestContext, moreFlags: Readonly<Record<string, string | number>> = {}) {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "quire-test-"));
-  const flags = { "data-folder": folder, "disk-reserve-bytes": 0, listen: "127.0.0.1:0", "peer-listen": "127.0.0.1:0" };
+  const flags = { "data-folder": folder, "disk-reserve-bytes": 0, listen: "127.0.0.1:0", "peer-listen": "127.0.0.1:0", ...moreFlags };
   const metrics = new MemoryMetrics();
   const broker = await startBroker(resolve({ flags }).config, { metrics });
   const stubs = new Stubs(broker.address);

@@ -100,6 +100,8 @@ const requests: Readonly<Record<string, object>> = {
   "MqttService.DeleteMqttRetained": { filter: "none/#" },
   "TransactionService.RegisterProducer": { timeout_ms: 1_000, description: "" },
   "TransactionService.Transact": { topics: [{ topic: TOPIC, partition: 0, records: [{ value: Buffer.from("v") }] }] },
+  "TransactionService.ListHalfMessages": { topic: TOPIC, state: "dead", page_size: 10, page_token: "" },
+  "TransactionService.DecideHalfMessage": { topic: TOPIC, transaction_id: `0-${"0".repeat(32)}`, outcome: "discarded" },
   "StatisticsService.ListTopicStatistics": { page_size: 10, page_token: "", contains: "", order: 2 },
   "StatisticsService.ListPartitionStatistics": { topic: TOPIC, page_size: 10, page_token: "" },
   "StatisticsService.ListGroupStatistics": { page_size: 10, page_token: "", contains: "", topic: TOPIC, order: 2 },
@@ -259,7 +261,7 @@ for (const [name, valid] of Object.entries(requests)) {
     // the changed fields.
     assert.match(
       await outcomeOnLeader(first, method, valid),
-      /^(ok|TOPIC_NOT_FOUND|SUBSCRIPTION_NOT_FOUND|GROUP_NOT_FOUND|SESSION_NOT_FOUND|NOT_COORDINATOR)$/,
+      /^(ok|TOPIC_NOT_FOUND|SUBSCRIPTION_NOT_FOUND|GROUP_NOT_FOUND|SESSION_NOT_FOUND|HALF_MESSAGE_NOT_FOUND|NOT_COORDINATOR)$/,
     );
     const before = await endOf(first);
     let written = 0;

@@ -1,3 +1,4 @@
+import { halfMessageMetrics } from "./half-message-metrics.js";
 import { mqttMetrics } from "./mqtt-metrics.js";
 import { rocketmqMetrics } from "./rocketmq-metrics.js";
 import { topicMetrics } from "./topic-metrics.js";
@@ -242,6 +243,7 @@ export const metrics = {
     buckets: REQUEST_SECONDS,
     help: "How long a transaction held up the readers of a partition, from its first record to its end.",
   },
+  ...halfMessageMetrics,
   quire_disk_size_bytes: {
     type: "gauge",
     unit: "bytes",

@@ -1,7 +1,7 @@
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
 import type { Term } from "../../base/ids.js";
-import type { ClusterTime, Logger } from "../../base/ports.js";
+import type { ClusterTime, Logger, Metrics } from "../../base/ports.js";
 import { EntryKind } from "../../base/records/entry-kind.js";
 import { plainHeader } from "../../base/records/record-batch.js";
 import type { TopicPartition } from "../../cluster/view.js";
@@ -17,6 +17,7 @@ import { bytesOf, HalfState, type HalfStep } from "./half-state.js";
 export interface HalfServices extends ConfirmOptions {
   readonly time: ClusterTime;
   readonly logger: Logger;
+  readonly metrics: Metrics;
   readonly traffic: TrafficCounters;
   /** @throws QuireError DISK_FULL */
   readonly checkRoom: (at: TopicPartition, bytes: number, replica: Replica) => void;
@@ -66,6 +67,7 @@ export class HalfLeader {
     // A repetition may have overtaken this request, and its outcome may be forgotten.
     if (ageMs > halfLimits.rememberedMsMin) throw new QuireError("DEADLINE", `the half message took ${ageMs} ms to reach ${this.#name}; send it again`);
     await this.#inTime(this.#add([message], { kind: "store", message }));
+    this.#count("stored");
   }
 
   /** Can be repeated. @throws QuireError PRECONDITION_FAILED if an earlier page is missing, and as `store` */
@@ -140,6 +142,8 @@ export class HalfLeader {
     const others = due.filter((message) => !dying.includes(message));
     const transactionIds = [...dying, ...others.slice(0, await ask(this.at, others))].map(({ transactionId }) => transactionId);
     await this.#write({ kind: "check", transactionIds, nowMs: time.now().latestMs });
+    this.#count("checked", transactionIds.length - dying.length);
+    this.#count("dead", dying.length);
     if (dying.length > 0) logger.warn({ ...this.at, count: dying.length }, "no producer has decided half messages; commit or discard them");
   }
 
@@ -169,7 +173,7 @@ export class HalfLeader {
     const { transactionId } = message;
     const nowMs = Math.ceil(this.#services.time.now().latestMs);
     const proposed = outcome === "committed" ? this.#append(message, nowMs) : this.#write({ kind: "discard", transactionId, nowMs });
-    const settled = proposed.finally(() => this.#deciding.delete(transactionId));
+    const settled = proposed.finally(() => this.#deciding.delete(transactionId)).then(() => this.#count(outcome));
     this.#deciding.set(transactionId, settled);
     return settled;
   }
@@ -180,6 +184,10 @@ export class HalfLeader {
     const batch = plainHeader(body, { recordCount: 1, baseTimestampMs: nowMs, maxTimestampMs: nowMs });
     await this.#propose({ kind: EntryKind.records, batch, recordIndex: encodeHalfIndex(transactionId), body });
     this.#services.traffic.written(this.replica.replicaSetId, 1, body.length);
+  }
+
+  #count(event: "stored" | "checked" | "dead" | HalfOutcome, count = 1): void {
+    this.#services.metrics.counter("quire_half_message_events_total", { event }).add(count);
   }
 
   #write(step: HalfStep): Promise<void> {

@@ -73,6 +73,12 @@ const schemaCommands: Commands = {
   update: async () => (await import("../commands/schema-update.js")).schemaUpdateCommand,
 };
 
+const halfMessageCommands: Commands = {
+  list: async () => (await import("../commands/half-message-list.js")).halfMessageListCommand,
+  commit: async () => (await import("../commands/half-message-decide.js")).halfMessageCommitCommand,
+  discard: async () => (await import("../commands/half-message-decide.js")).halfMessageDiscardCommand,
+};
+
 const transactionCommands: Commands = {
   list: async () => (await import("../commands/transaction-list.js")).transactionListCommand,
   abort: async () => (await import("../commands/transaction-abort.js")).transactionAbortCommand,
@@ -206,6 +212,8 @@ const commands: Commands = {
   schedule: async (args) => commandGroup("schedule", "Show, set and delete repeating jobs", await load("schedule", scheduleCommands, args)),
   schema: async (args) => commandGroup("schema", "Keep schemas, and check their changes", await load("schema", schemaCommands, args)),
   transaction: async (args) => commandGroup("transaction", "Show and abort open transactions", await load("transaction", transactionCommands, args)),
+  "half-message": async (args) =>
+    commandGroup("half-message", "Show and decide RocketMQ's half messages", await load("half-message", halfMessageCommands, args)),
   amqp: async (args) => commandGroup("amqp", "Import RabbitMQ's definitions; show and change exchanges and queues", await load("amqp", amqpCommands, args)),
   mqtt: async (args) => commandGroup("mqtt", "Manage MQTT sessions, retained messages and mappings", await load("mqtt", mqttCommands, args)),
   connection: async (args) => commandGroup("connection", "Show and close the connections of clients", await load("connection", connectionCommands, args)),

@@ -17,6 +17,8 @@
  * | `GET /queues/:topic/:group/flow?partition=&offset=` | `FlowAnswer` |
  * | `GET /topics/:topic/schedules?contains=`, `GET /topics/:topic/schedules/:schedule` | `SchedulesAnswer`, `WholeSchedule` |
  * | `GET /transactions` | `TransactionList` of the client |
+ * | `GET /half-messages` | `HalfMessageCounts` of the client |
+ * | `GET /topics/:topic/half-messages?state&after` | `HalfMessagesAnswer` |
  * | `GET /connections?contains=&order=&after=&pageSize=` | `ConnectionPage` of the client |
  * | `GET /amqp` | `AmqpAnswer` |
  * | `GET /amqp/objects?kind=&vhost=&source=&contains=&order=&after=&pageSize=` | `StatisticsPage` of the client's `AmqpObjects[kind]` |
@@ -43,6 +45,7 @@
  * | `POST /queues/:topic/:group/retry-dead` (also `/discard-dead`) with `{ job }`: `"all"`, `{ partition, offset }`, or a list of those | `CountAnswer` |
  * | `POST /queues/:topic/:group/reschedule` with `{ job: { partition, offset } }`, and `delayMs` or `deliverAtMs` | `CountAnswer` |
  * | `POST /transactions/:transaction/abort` | `AbortAnswer` |
+ * | `POST /topics/:topic/half-messages/:transaction/commit`, `…/discard` | `{}` |
  * | `POST /connections/:connection/close` | `{}` |
  * | `GET /playground`, `POST /playground/brokers/:nodeId` with `{ action }` | `PlaygroundAnswer`; 404 unless `quire dev` serves the console |
  * | `POST /playground/acknowledgements` | lines of `Acknowledgement`, while the request is open |
@@ -50,11 +53,13 @@
  * The server refuses every `POST` with 403 if it comes from another site or lacks the header `Content-Type: application/json`. A read-only console accepts only
  * login and logout. All requests but the first three get 401 if their session has ended, or if they have none and `auth.mode` is required.
  */
+
 import type { AccessRule } from "../../base/access/access.js";
 import type {
   AmqpObjects,
   ClusterStatistics,
   FlowDescription,
+  HalfMessage,
   JobDescription,
   JobPlace,
   JobState,
@@ -306,4 +311,10 @@ export interface MqttClientAnswer extends Omit<MqttClientDetail, "will"> {
 export interface MqttRetainedAnswer {
   readonly items: readonly ShownMqttMessage[];
   readonly next: string | undefined;
+}
+
+export interface HalfMessagesAnswer {
+  /** `preview` is decoded as UTF-8. */
+  readonly items: readonly (Omit<HalfMessage, "preview"> & { readonly preview: string })[];
+  readonly next?: string | undefined;
 }

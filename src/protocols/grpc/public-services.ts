@@ -82,6 +82,7 @@ import {
 } from "./statistics-service.js";
 import { type SubscribeMemory, SubscribeStream } from "./subscribe-stream.js";
 import { EndStream } from "./transactions/end-stream.js";
+import { countHalfMessages, decideHalfMessage, listHalfMessages } from "./transactions/half-message-service.js";
 import { transact } from "./transactions/transact.js";
 import * as transactions from "./transactions/transaction-service.js";
 
@@ -164,6 +165,9 @@ export function addPublicServices(server: Pick<RpcServer, "addService">, edge: E
     EndTransaction: writes(APPEND_MS, transactions.endTransaction),
     EndTransactions: calls.bidi((stream) => new EndStream(edgeOf(stream, edge, parts), stream, { isTunnelled: parts.tunnelEdge !== undefined })),
     ListTransactions: reads(LOOKUP_MS, transactions.listTransactions),
+    CountHalfMessages: reads(LOOKUP_MS, countHalfMessages),
+    ListHalfMessages: reads(ADMIN_MS, listHalfMessages),
+    DecideHalfMessage: writes(APPEND_MS, decideHalfMessage),
   });
   addQueueService(server, edge, calls, parts);
   add(clusterService, {

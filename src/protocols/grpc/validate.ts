@@ -64,6 +64,9 @@ function checkedName(name: string, field: string, check: (name: string) => void)
 }
 
 /** Checks the range of a partition number, but not whether the topic has this partition. */
+export const oneOf = <Word extends string>(words: readonly Word[], text: string, field: string): Word =>
+  words.find((word) => word === text) ?? refuseField(field, `is ${JSON.stringify(text.slice(0, 150))}`, `use one of ${words.join(", ")}`);
+
 export const partitionNumber = (value: number, field: string): number => integer(value, field, 0, limits.partitionsPerTopic - 1);
 
 export const offsetField = (value: number, field: string): Offset => offset(integer(value, field, 0, Number.MAX_SAFE_INTEGER));

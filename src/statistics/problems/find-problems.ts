@@ -2,6 +2,7 @@ import { brokersDown, controllerMissing, coordinatorsLeaderless, partitionsLeade
 import { diskProblems } from "./disk-problems.js";
 import type { Findings } from "./findings.js";
 import { groupProblems } from "./group-problems.js";
+import { halfMessageProblems } from "./half-message-problems.js";
 import { replicasIncomplete } from "./incomplete-replicas.js";
 import { mqttProblems } from "./mqtt-problems.js";
 import { type Problem, severities } from "./problem.js";
@@ -27,6 +28,7 @@ export function findProblems(findings: Findings): readonly Problem[] {
     ...groupProblems(findings),
     ...scheduleProblems(findings),
     ...queueProblems(findings),
+    ...halfMessageProblems(findings),
     ...mqttProblems(findings),
     ...securityProblems(findings),
   ];

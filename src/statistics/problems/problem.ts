@@ -24,6 +24,7 @@ export const severities = {
   QUEUE_KEYS_HELD: "warning",
   QUEUE_BEHIND: "warning",
   QUEUE_DEAD_LETTERS: "warning",
+  HALF_MESSAGES_DEAD: "warning",
   MQTT_OUTBOX_STUCK: "warning",
   MQTT_COORDINATOR_FULL: "warning",
   MQTT_MESSAGES_LOST: "warning",

@@ -13,3 +13,7 @@ export type EndTransactionResponse = GeneratedMessage<"EndTransactionResponse">;
 export type ListTransactionsResponse = GeneratedMessage<"ListTransactionsResponse">;
 export type EndTransactionsRequest = GeneratedMessage<"EndTransactionsRequest">;
 export type EndTransactionsResponse = GeneratedMessage<"EndTransactionsResponse">;
+export type CountHalfMessagesResponse = GeneratedMessage<"CountHalfMessagesResponse">;
+export type ListHalfMessagesRequest = GeneratedMessage<"ListHalfMessagesRequest">;
+export type ListHalfMessagesResponse = GeneratedMessage<"ListHalfMessagesResponse">;
+export type DecideHalfMessageRequest = GeneratedMessage<"DecideHalfMessageRequest">;

@@ -1,10 +1,19 @@
 /** Serves the console's page, and answers its requests for a `MockCluster`. */
+
 import { createReadStream, existsSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
 import type { BrokerStatistics, ConnectionPage, TransactionList } from "../../../src/client/index.js";
-import type { Acknowledgement, ClusterAnswer, PlaygroundAnswer, ResetAnswer, SearchLine, SessionAnswer } from "../../../src/console/api/messages.js";
+import type {
+  Acknowledgement,
+  ClusterAnswer,
+  HalfMessagesAnswer,
+  PlaygroundAnswer,
+  ResetAnswer,
+  SearchLine,
+  SessionAnswer,
+} from "../../../src/console/api/messages.js";
 import { SECURITY_HEADERS } from "../../../src/console/server/security-headers.js";
 import { MockCluster, type Scenario } from "./mock-cluster.js";
 import { readQueues } from "./mock-queues.js";
@@ -26,6 +35,8 @@ export interface MockOptions {
   readonly brokers?: readonly Partial<BrokerStatistics>[];
   /** Default: the cluster has feature level 3. */
   readonly transactions?: TransactionList;
+  /** The dead half messages of the topic `orders`. */
+  readonly halfMessages?: HalfMessagesAnswer["items"];
   readonly connections?: ConnectionPage;
   /** The AMQP objects by their kind. */
   readonly amqp?: Readonly<Record<string, readonly object[]>>;
@@ -65,6 +76,7 @@ export async function startMockServer(options: MockOptions = {}): Promise<MockSe
       return search(cluster, url.searchParams, response, options.endlessSearch ?? false);
     }
     if (path[0] === "transactions") return listTransactions(response, options);
+    if (path.at(-1) === "half-messages") return json(response, readHalfMessages(path, options));
     if (path[0] === "amqp") {
       const items = options.amqp?.[url.searchParams.get("kind") ?? "vhost"] ?? [];
       return json(response, path.length === 1 ? { vhosts: items } : { items, total: items.length });
@@ -103,6 +115,11 @@ function serveFile(path: string, response: ServerResponse): void {
 const json = (response: ServerResponse, answer: unknown, status = 200): void => {
   response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(answer));
 };
+
+function readHalfMessages(path: readonly string[], { halfMessages: items = [] }: MockOptions): object {
+  const topics = items.length === 0 ? [] : [{ topic: "orders", undecided: 0, dead: items.length, bytes: 900, oldestAgeMs: 0 }];
+  return path[0] === "topics" ? { items } : { topics, unreportedBrokers: [] };
+}
 
 function listTransactions(response: ServerResponse, { transactions }: MockOptions): void {
   if (transactions === undefined) json(response, { reason: "FEATURE_LEVEL_UNSUPPORTED", message: "transactions need feature level 4" }, 409);

@@ -302,6 +302,17 @@ const transactionCases: readonly Case[] = [
     after: 26,
     alerts: [{ alert: "QuireTransactionOpenLong", summary: "A transaction has been open for 1m 30s and holds up readers" }],
   },
+  {
+    claim: "the dead half messages of a topic are one alert, and undecided ones are none",
+    series: {
+      'quire_half_messages{instance="b1",topic="orders",state="undecided"}': from(20, 9, 7),
+      'quire_half_messages{instance="b1",topic="orders",state="dead"}': from(20, 0, 2),
+      'quire_half_messages{instance="b2",topic="orders",state="dead"}': from(20, 0, 1),
+    },
+    notAfter: 18,
+    after: 26,
+    alerts: [{ alert: "QuireHalfMessagesDead", labels: { topic: "orders" }, summary: "Topic orders has dead half messages (3 in all)" }],
+  },
 ];
 
 const DAY = 86_400;

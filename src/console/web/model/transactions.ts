@@ -1,5 +1,7 @@
-/** Texts about open transactions, for the console and the command line. */
-import type { OpenTransaction, TransactionList } from "../../../client/index.js";
+/** Texts about open transactions and half messages, for the console and the command line. */
+
+import type { HalfMessage, OpenTransaction, TransactionList } from "../../../client/index.js";
+import type { HalfMessagesAnswer } from "../../api/messages.js";
 import { formatCount, plural } from "./format.js";
 
 const PARTITIONS_NAMED = 3;
@@ -12,10 +14,10 @@ export function formatPartitions({ partitions, partitionCount }: OpenTransaction
 }
 
 /** Says which brokers are missing from the list. Undefined if all have answered. */
-export function unreportedText({ unreportedBrokers: brokers }: TransactionList): string | undefined {
+export function unreportedText({ unreportedBrokers: brokers }: Pick<TransactionList, "unreportedBrokers">, missing = "Transactions"): string | undefined {
   if (brokers.length === 0) return undefined;
   const [subject, leads] = brokers.length === 1 ? ["Broker", "it leads"] : ["Brokers", "they lead"];
-  return `${subject} ${brokers.join(", ")} did not answer. Transactions in the partitions that ${leads} are missing.`;
+  return `${subject} ${brokers.join(", ")} did not answer. ${missing} in the partitions that ${leads} are missing.`;
 }
 
 /** Says that the list is cut. Undefined if it is not. */
@@ -24,3 +26,12 @@ export const omittedText = ({ open, total }: TransactionList): string | undefine
 
 export const noneOpenText = ({ unreportedBrokers }: TransactionList): string =>
   unreportedBrokers.length === 0 ? "No transaction is open." : "No transaction is open on the brokers that answered.";
+
+export type ShownHalfMessage = HalfMessagesAnswer["items"][number];
+
+export const shownHalfMessage = (message: HalfMessage): ShownHalfMessage => ({ ...message, preview: new TextDecoder().decode(message.preview) });
+
+export const HALF_DECISIONS = {
+  commit: { title: "Commit", outcome: "committed", effect: "Consumers receive a committed message, even if its producer rolls it back later." },
+  discard: { title: "Discard", outcome: "discarded", effect: "A discarded message is never delivered, even if its producer commits it later." },
+} as const;

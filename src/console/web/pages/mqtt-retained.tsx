@@ -7,6 +7,7 @@ import { FromNow } from "../parts/from-now.js";
 import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
 import { Text } from "../parts/text.js";
+import { TokenPages } from "../parts/token-pages.js";
 import { usePolled } from "../shell/polled.js";
 import { withQuery } from "../shell/requests.js";
 import { changeQuery, links, route } from "../shell/route.js";
@@ -48,10 +49,6 @@ function Pages({ filter }: { readonly filter: string }) {
   const tokens = useSignal<readonly string[]>([]);
   const after = tokens.value.at(-1);
   const polled = usePolled<MqttRetainedAnswer>(withQuery("/mqtt/retained", { filter, after }), POLL_MS);
-  const turnTo = (pages: readonly string[]): void => {
-    tokens.value = pages;
-    scrollTo(0, 0);
-  };
   return (
     <Loaded polled={polled}>
       {({ items, next }) => (
@@ -60,17 +57,7 @@ function Pages({ filter }: { readonly filter: string }) {
             <Table label="Retained messages" columns={COLUMNS} rows={items} keyOf={({ name }) => name} href={({ name }) => links.mqtt("message", name)} />
           )}
           {items.length === 0 && <p class="empty">No retained messages found{(next ?? after) !== undefined && " on this page"}.</p>}
-          {(next ?? after) !== undefined && (
-            <nav class="pages" aria-label="Pages">
-              <button type="button" disabled={after === undefined} onClick={() => turnTo(tokens.value.slice(0, -1))}>
-                Previous
-              </button>
-              <span>Page {tokens.value.length + 1}</span>
-              <button type="button" disabled={next === undefined || next === after} onClick={() => turnTo(tokens.value.concat(next ?? []))}>
-                Next
-              </button>
-            </nav>
-          )}
+          <TokenPages tokens={tokens} next={next} />
         </>
       )}
     </Loaded>

@@ -11,6 +11,7 @@ import { toast } from "../parts/toast.js";
 import { usePolled } from "../shell/polled.js";
 import { pathOf, post, RequestError } from "../shell/requests.js";
 import { mayChange, onCluster } from "../shell/rights.js";
+import { HalfMessageTopics } from "./half-messages.js";
 
 const POLL_MS = 2_000;
 
@@ -29,6 +30,7 @@ export function Transactions() {
   return (
     <Page title="Transactions">
       {isUnsupported ? <Unsupported /> : <Loaded polled={polled}>{(list) => <OpenTransactions list={list} onChange={polled.retry} />}</Loaded>}
+      <HalfMessageTopics />
     </Page>
   );
 }

@@ -7,6 +7,7 @@ import { Mark } from "./mark.js";
 
 function linkOf({ kind, group, kafka, topic, nodeId }: Problem): string {
   if (kind.startsWith("MQTT_")) return "/mqtt";
+  if (kind === "HALF_MESSAGES_DEAD" && topic !== undefined) return `${links.halfMessages(topic)}?state=dead`;
   if (kind.startsWith("QUEUE_") && topic !== undefined && group !== undefined) return links.queue(topic, group);
   if (group !== undefined) return links.group({ group, kafka });
   if (topic !== undefined) return links.topic(topic);

@@ -7,6 +7,7 @@ import { Brokers } from "../pages/brokers.js";
 import { Connections } from "../pages/connections.js";
 import { GroupPage } from "../pages/group.js";
 import { Groups } from "../pages/groups.js";
+import { HalfMessages } from "../pages/half-messages.js";
 import { JobPage } from "../pages/job.js";
 import { Login } from "../pages/login.js";
 import { Mqtt } from "../pages/mqtt.js";
@@ -68,10 +69,15 @@ function Frame() {
 
 /** Returns the permissions without which a view has nothing to show. Lists need none, because brokers filter them. */
 function needsOf([view = "", name, part, detail]: Route["segments"]): readonly Permission[] {
-  if (view === "topics" && name !== undefined) return [onTopic(part === "records" ? "read" : "describe", name)];
+  if (view === "topics" && name !== undefined) return [onTopic(part === "records" || part === "half-messages" ? "read" : "describe", name)];
   if (view === "groups" && name !== undefined) return [onGroup("describe", name)];
   if (view === "queues" && name !== undefined && part !== undefined) return [onGroup("describe", part), onTopic(detail === "job" ? "read" : "describe", name)];
   return view === "transactions" || view === "connections" || view === "mqtt" || view === "brokers" ? [DESCRIBE_CLUSTER] : [];
+}
+
+function TopicView({ topic, part }: { readonly topic: string; readonly part: string | undefined }) {
+  if (part === "records") return <Records topic={topic} />;
+  return part === "half-messages" ? <HalfMessages topic={topic} /> : <TopicPage name={topic} />;
 }
 
 function View({ route: { segments, query } }: { readonly route: Route }) {
@@ -85,7 +91,7 @@ function View({ route: { segments, query } }: { readonly route: Route }) {
       </Page>
     );
   }
-  if (view === "topics" && name !== undefined) return part === "records" ? <Records key={name} topic={name} /> : <TopicPage key={name} name={name} />;
+  if (view === "topics" && name !== undefined) return <TopicView key={name} topic={name} part={part} />;
   if (view === "groups" && name !== undefined) return <GroupPage key={name} name={name} />;
   if (view === "queues" && name !== undefined && part !== undefined) {
     return detail === "job" ? (

@@ -40,6 +40,7 @@ export function changeQuery(changes: Readonly<Record<string, string | undefined>
 export const links = {
   topic: (topic: string): string => pathOf("topics", topic),
   records: (topic: string): string => pathOf("topics", topic, "records"),
+  halfMessages: (topic: string): string => pathOf("topics", topic, "half-messages"),
   record: (topic: string, partition: number, offset: number): string =>
     withQuery(pathOf("topics", topic, "records"), { partition, from: `offset:${offset}`, open: `${partition}:${offset}` }),
   /** The name of a Kafka group is a parameter, because it can be `..` or empty. */

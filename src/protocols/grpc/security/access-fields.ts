@@ -5,7 +5,7 @@ import { isRuleName, ruleFilterProblem } from "../../../base/access/rule-names.j
 import { accessLimits } from "../../../base/limits.js";
 import { isTokenId } from "../../../security/logins/api-token.js";
 import type { ChangeRulesRequest, SetQuotaRequest } from "../../../wire/messages/security-messages.js";
-import { count, integer, refuseField, required } from "../validate.js";
+import { count, integer, oneOf, refuseField, required } from "../validate.js";
 
 const STORED_NAMES = `1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`;
 const ANY_NAMES = `${STORED_NAMES}, or ${JWT_PREFIX} and the exact name in a JWT, or is device:FLEET:NAME for a device and device:FLEET for its role`;
@@ -74,9 +74,6 @@ function resourceName(resource: AccessRule["resource"], name: string, field: str
     return refuseField(field, shown(name), "use VHOST:NAME such as /:orders, with a final * for a prefix, or * alone");
   return refuseField(field, shown(name), `use the name of a ${resource}, the beginning of names followed by *, or * alone for all names`);
 }
-
-const oneOf = <Word extends string>(words: readonly Word[], text: string, field: string): Word =>
-  words.find((word) => word === text) ?? refuseField(field, shown(text), `use one of ${words.join(", ")}`);
 
 export function quotaField(message: SetQuotaRequest["quota"], field: string): Quota {
   const quota = required(message, field);

@@ -103,6 +103,9 @@ const TransactionService = {
   EndTransaction: { ...anyUser, change: (request) => (request.commit || request.participants.length > 0 ? undefined : request) },
   EndTransactions: { steps: { correlationId: follows, request: anyUser.needs, abortAfterStream: follows, clientLost: follows } },
   ListTransactions: describesCluster,
+  CountHalfMessages: filtered,
+  ListHalfMessages: { needs: ({ topic }) => [onTopic("read", topic)] },
+  DecideHalfMessage: { needs: ({ topic }) => [onTopic("alter", topic)], change: whole },
 } satisfies ServiceRows<services.TransactionService>;
 
 const QueueService = {

@@ -1,0 +1,25 @@
+/** The part of the table in `metrics.ts` for half messages. */
+export const halfMessageMetrics = {
+  quire_half_messages: {
+    type: "gauge",
+    labels: ["topic", "state"],
+    help: "Half messages in the partitions that this broker leads, by state: undecided or dead.",
+  },
+  quire_half_message_bytes: {
+    type: "gauge",
+    unit: "bytes",
+    labels: ["topic"],
+    help: "Size of the half messages in the partitions that this broker leads.",
+  },
+  quire_half_message_oldest_seconds: {
+    type: "gauge",
+    unit: "seconds",
+    labels: ["topic"],
+    help: "Age of the oldest undecided half message in the partitions that this broker leads. Use the maximum, not the sum.",
+  },
+  quire_half_message_events_total: {
+    type: "counter",
+    labels: ["event"],
+    help: "Changes of half messages that this broker has made as their leader, by event: stored, checked, dead, committed or discarded.",
+  },
+} as const;

@@ -1,0 +1,60 @@
+/** What operators see of RocketMQ clients: the commands, the console's API and the metrics of a real broker. */
+import assert from "node:assert/strict";
+import { after, type TestContext, test } from "node:test";
+import { systemClock } from "../../src/base/system-ports.js";
+import type { HalfMessagesAnswer } from "../../src/console/api/messages.js";
+import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { dial } from "../../src/wire/channel/grpc-channel.js";
+import { clientChannelOptions } from "../../src/wire/channel-options.js";
+import { serveApi } from "../console/api/harness.js";
+import { ReusedQuire } from "../support/reused-quire.js";
+import { halfProducer, sortedValues } from "../support/rocketmq/half-producer.js";
+import { RawClient } from "../support/rocketmq/raw-client.js";
+import { startTransactionBroker } from "../support/transaction-broker.js";
+import { until } from "./test-cluster.js";
+
+const commands = new ReusedQuire();
+after(() => commands.close());
+
+async function start(t: TestContext) {
+  const listen = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const raw = new RawClient(dial(listen, clientChannelOptions), systemClock);
+  t.after(() => raw.close());
+  const broker = await startTransactionBroker(t, {
+    "rocketmq-listen": listen,
+    "rocketmq-transaction-check-after-ms": 0,
+    "rocketmq-transaction-check-interval-ms": 100,
+    "rocketmq-transaction-checks-max": 1,
+  });
+  const run = async (line: string, expected = 0): Promise<string> => {
+    const { code, stdout, stderr } = await commands.run([...line.split(" "), "--brokers", broker.address]);
+    assert.equal(code, expected, `${line}: ${stderr}`);
+    return stdout + stderr;
+  };
+  return { ...broker, raw, run, api: await serveApi(t, broker.quire) };
+}
+
+test("dead half messages are counted, listed and decided", async (t) => {
+  const { quire, metrics, raw, run, api } = await start(t);
+  const producer = halfProducer(raw, "orders");
+  const [one, two, three, four] = await Promise.all([1, 2, 3, 4].map((value) => producer.send(value)));
+  await until("the messages are dead", async () => (await quire.halfMessages().count()).topics[0]?.dead === 4);
+  assert.deepEqual(metrics.read("quire_half_messages").at(-1), { value: 4, labels: { topic: "orders", state: "dead" } });
+  assert.match(await run("half-message list"), /\norders +0 +– +4 /);
+  assert.match(await run("half-message list orders --state dead"), new RegExp(`\n${one} +dead .* 1 of 1 +ID1 +1\n`));
+  assert.match(await run("half-message list orders --state undecided"), /has no undecided half messages/);
+  assert.match(JSON.stringify((await api.get("/half-messages")).json), /"dead":4/);
+
+  await run(`half-message commit orders ${one} ${two}`);
+  assert.deepEqual(JSON.parse(await run(`half-message discard orders ${three} --json`)), { transactionId: three, outcome: "discarded" });
+  assert.match(await run(`half-message commit orders ${three}`, 1), /discarded already/);
+  await run(`half-message commit orders 0-${"0".repeat(32)}`, 4);
+  assert.match(await run("half-message commit orders 01A7", 2), /not a message id/);
+  const { items } = (await api.get("/topics/orders/half-messages?state=dead")).json as HalfMessagesAnswer;
+  assert.deepEqual([items.length, items[0]?.transactionId, items[0]?.preview], [1, four, "4"]);
+  assert.equal((await api.post(`/topics/orders/half-messages/${four}/commit`, {})).status, 200);
+
+  assert.deepEqual(await sortedValues(quire.topic<number>("orders")), [1, 2, 4]);
+  const counted = ["stored", "checked", "dead", "committed", "discarded"].map((event) => metrics.count("quire_half_message_events_total", { event }));
+  assert.deepEqual([counted, metrics.read("quire_half_messages")], [[4, 4, 4, 3, 1], []]);
+});
