@@ -23,6 +23,13 @@ export interface HalfServices extends ConfirmOptions {
   readonly checkRoom: (at: TopicPartition, bytes: number, replica: Replica) => void;
 }
 
+/** What the leaders of one broker share. */
+interface LeadingBroker {
+  /** @throws QuireError QUOTA_EXCEEDED */
+  takeMemory(bytes: number): void;
+  stepApplied(): void;
+}
+
 /** Outcomes are forgotten in steps of this time, so that few entries are needed. */
 const FORGET_MS = 5_000;
 
@@ -39,19 +46,19 @@ export class HalfLeader {
   readonly #name: string;
   readonly #term: Term;
   readonly #services: HalfServices;
-  readonly #takeMemory: (bytes: number) => void;
+  readonly #broker: LeadingBroker;
   /** The proposed decisions. Replicas cannot refuse a batch, so only this prevents a second record. A caller's timeout must not remove one. */
   readonly #deciding = new Map<string, Promise<void>>();
   #isTending = false;
 
-  constructor({ topic, partition }: TopicPartition, replica: Replica, services: HalfServices, takeMemory: (bytes: number) => void) {
+  constructor({ topic, partition }: TopicPartition, replica: Replica, services: HalfServices, broker: LeadingBroker) {
     this.at = { topic, partition };
     this.replica = replica;
     this.state = (replica.machine as PartitionState).stateOf(HalfState);
     this.#name = `${topic}/${partition}`;
     this.#term = replica.term;
     this.#services = services;
-    this.#takeMemory = takeMemory;
+    this.#broker = broker;
   }
 
   get isLed(): boolean {
@@ -141,7 +148,7 @@ export class HalfLeader {
     const dying = due.filter(({ checks, checksMax }) => checks >= checksMax);
     const others = due.filter((message) => !dying.includes(message));
     const transactionIds = [...dying, ...others.slice(0, await ask(this.at, others))].map(({ transactionId }) => transactionId);
-    await this.#write({ kind: "check", transactionIds, nowMs: time.now().latestMs });
+    await this.#write({ kind: "check", transactionIds, nowMs: Math.ceil(time.now().latestMs) });
     this.#count("checked", transactionIds.length - dying.length);
     this.#count("dead", dying.length);
     if (dying.length > 0) logger.warn({ ...this.at, count: dying.length }, "no producer has decided half messages; commit or discard them");
@@ -158,7 +165,7 @@ export class HalfLeader {
       throw halfLimitReached(this.#name, outcomesPerPartition, "half messages in a minute", "send fewer, or create a topic with more partitions");
     }
     this.#services.checkRoom(this.at, bytes, this.replica);
-    this.#takeMemory(bytes);
+    this.#broker.takeMemory(bytes);
     storing.count += messages.length;
     storing.bytes += bytes;
     try {
@@ -190,8 +197,9 @@ export class HalfLeader {
     this.#services.metrics.counter("quire_half_message_events_total", { event }).add(count);
   }
 
-  #write(step: HalfStep): Promise<void> {
-    return this.#propose({ kind: EntryKind.halfSteps, body: encodeSteps([JSON.stringify(step)]) });
+  async #write(step: HalfStep): Promise<void> {
+    await this.#propose({ kind: EntryKind.halfSteps, body: encodeSteps([JSON.stringify(step)]) });
+    this.#broker.stepApplied();
   }
 
   /** After a rejection, the entry is not written, or this term has ended. */

@@ -29,6 +29,7 @@ export class LocalHalfMessages {
   #timer: Timer | undefined;
   /** The size in all replicas at the last tick, plus the messages that were admitted since. */
   #bytes = 0;
+  readonly #wake = (): void => this.#tick();
 
   constructor(options: HalfOptions) {
     this.#options = options;
@@ -88,15 +89,16 @@ export class LocalHalfMessages {
   #start(): void {
     if (this.#timer !== undefined) return;
     this.#measure();
-    this.#timer = this.#options.clock.every(TICK_MS, () => this.#tick());
+    this.#timer = this.#options.clock.every(TICK_MS, this.#wake);
   }
 
   #leaderOf(at: TopicPartition, replica: Replica): HalfLeader {
     this.#start();
     const known = this.#leaders.get(replica);
     if (known?.isLed === true) return known;
-    const leader = new HalfLeader(at, replica, this.#options, (bytes) => this.#takeMemory(bytes));
+    const leader = new HalfLeader(at, replica, this.#options, { takeMemory: (bytes) => this.#takeMemory(bytes), stepApplied: () => this.#markCalendar() });
     this.#leaders.set(replica, leader);
+    this.#markCalendar();
     return leader;
   }
 
@@ -105,6 +107,15 @@ export class LocalHalfMessages {
     const limit = halfLimits.bytesPerBroker;
     if (this.#bytes + bytes > limit) throw halfLimitReached(`broker ${this.#options.view.self}`, limit, "bytes of half messages");
     this.#bytes += bytes;
+  }
+
+  /** Makes the clock of a test cluster stop at the next check. */
+  #markCalendar(): void {
+    const { calendar } = this.#options.clock;
+    if (calendar === undefined) return;
+    const messages = [...this.#leaders.values()].flatMap(({ state }) => [...state.messages.values()]);
+    const nextMs = messages.reduce((first, { state, dueMs }) => (state === "dead" ? first : Math.min(first, dueMs)), Number.POSITIVE_INFINITY);
+    calendar.wakeAt(nextMs, this.#wake);
   }
 
   #measure(): void {

@@ -8,6 +8,7 @@ import type { ReplicaManagerObserver } from "../../../src/node/create-replica-ma
 // A broker loads its listener on demand. That takes real time, during which the simulated time would go on.
 import "../../../src/protocols/amqp/amqp-listener.js";
 import "../../../src/protocols/mqtt/mqtt-listener.js";
+import "../../../src/protocols/rocketmq/rocketmq-listener.js";
 import type { LocalReplicaManager } from "../../../src/replica/replica-manager.js";
 import type { Routing } from "../../../src/routing/routing.js";
 import { listenerFlags } from "../../../src/testing/broker-configs.js";
