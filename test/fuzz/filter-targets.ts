@@ -1,5 +1,7 @@
 /** The parsers for filters, and the matcher that reads encoded records. */
 import { compileFilter } from "../../src/base/filters/compile-filter.js";
+import { filterOf } from "../../src/protocols/rocketmq/filter.js";
+import { FilterType } from "../../src/protocols/rocketmq/messages.js";
 import { encoded, matchesBody } from "../base/filters/records.js";
 import type { Target } from "./target.js";
 
@@ -24,5 +26,9 @@ const parser = (name: string, field: "key" | "where", valid: string): Target => 
 export const filterTargets: readonly Target[] = [
   parser("a pattern of keys", "key", KEY),
   parser("a condition on headers", "where", WHERE),
+  {
+    ...parser("an SQL filter of RocketMQ", "where", `${WHERE} OR 1 = 1 AND 3L < like /* a */ AND TAGS NOT CONTAINS '%' -- b`),
+    parse: (bytes) => filterOf({ type: FilterType.SQL, expression: bytes.toString() }),
+  },
   { name: "a record for a filter", valid: () => [RECORD.subarray(2)], parse: (bytes) => matcher.matches(bytes, 0, bytes.length), refusals: [] },
 ];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkRuleNamesAtLevel, isRuleName } from "../../../src/base/access/rule-names.js";
-import { KAFKA_LEVEL, OPERATIONS_LEVEL } from "../../../src/base/feature-level.js";
+import { KAFKA_LEVEL, OPERATIONS_LEVEL, ROCKETMQ_LEVEL } from "../../../src/base/feature-level.js";
 import { founding, node } from "../examples.js";
 import { clusterOfThree } from "../fake-cluster.js";
 
@@ -34,4 +34,11 @@ test("a rule names groups and producers by any text, from the level of Kafka on"
   checkRuleNamesAtLevel([rule], KAFKA_LEVEL);
   checkRuleNamesAtLevel([{ ...rule, name: "billing.*" }], OPERATIONS_LEVEL);
   assert.throws(() => checkRuleNamesAtLevel([rule], OPERATIONS_LEVEL), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+});
+
+test("a queue group may have capitals only from the level of RocketMQ on", async () => {
+  const command = { ...withDeadLetters, name: "Mail", settings: {} };
+  await assert.rejects((await controllerAt(ROCKETMQ_LEVEL - 1)).changeQueues(command), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+  const controller = await controllerAt(ROCKETMQ_LEVEL);
+  assert.notEqual((await controller.changeQueues(command)).id, (await controller.changeQueues({ ...command, name: "mail" })).id);
 });
