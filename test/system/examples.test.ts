@@ -54,6 +54,12 @@ const STORIES: Readonly<Record<string, Story>> = {
     normalize: (lines) => [...new Set(lines)],
     lines: () => ["holiday: left out a size, because the source is too small", "holiday: published holiday-480.mp4 and holiday-1080.mp4"],
   },
+  "five-protocols": {
+    lines: () =>
+      ["Quire", "Kafka", "AMQP", "MQTT", "RocketMQ"].map(
+        (reader) => `${reader} reads: hi from MQTT, hello from Quire, ahoj from Kafka, salut from AMQP, 你好 from RocketMQ`,
+      ),
+  },
   "from-bullmq": {
     normalize: (lines) => lines.toSorted(),
     lines: () => [
@@ -85,13 +91,21 @@ const STORIES: Readonly<Record<string, Story>> = {
 describe("the examples", { concurrency: 3 }, () => {
   let cluster: InProcessCluster;
   before(async () => {
-    cluster = await InProcessCluster.start({ brokers: 1 });
+    cluster = await InProcessCluster.start({ brokers: 1, kafka: true, amqp: true, mqtt: true, rocketmq: true });
   });
   after(() => cluster[Symbol.asyncDispose]());
 
   for (const [name, { lines, normalize = (printed: string[]) => printed }] of Object.entries(STORIES)) {
     test(`${name} prints its story and ends, twice`, async () => {
-      const env = { ...process.env, QUIRE_BROKERS: cluster.addresses.join(",") };
+      const listeners = {
+        KAFKA: cluster.kafkaAddresses[0],
+        AMQP: cluster.amqpAddresses[0],
+        MQTT: cluster.mqttAddresses[0],
+        ROCKETMQ: cluster.rocketmqAddresses[0],
+      };
+      // kafkajs sets a negative timeout, about which newer versions of Node warn.
+      const NODE_OPTIONS = `${process.env["NODE_OPTIONS"] ?? ""} --disable-warning=TimeoutNegativeWarning`;
+      const env = { ...process.env, ...listeners, NODE_OPTIONS, QUIRE_BROKERS: cluster.addresses.join(",") };
       for (const run of [0, 1]) {
         const { stdout, stderr } = await promisify(execFile)(process.execPath, [`dist/examples/${name}.js`], { env, timeout: WAIT_MS_MAX });
         assert.deepEqual({ stderr, lines: normalize(stdout.trimEnd().split("\n")) }, { stderr: "", lines: lines(run) });
