@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
 import { ClientType, FilterType, type Message, protoTimeOf } from "../../../../src/protocols/rocketmq/messages.js";
-// A broker loads its listener in real time, for which simulated time does not wait.
-import "../../../../src/protocols/rocketmq/rocketmq-listener.js";
 import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
 import { Scenario, type ScenarioClient } from "../../../simulation/scenarios/scenario.js";
 import { codeOf, RawClient } from "../../../support/rocketmq/raw-client.js";
