@@ -1,9 +1,15 @@
 /** What operators see of RocketMQ clients: the commands, the console's API and the metrics of a real broker. */
+
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { systemClock } from "../../src/base/system-ports.js";
 import type { HalfMessagesAnswer } from "../../src/console/api/messages.js";
 import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { FilterType } from "../../src/protocols/rocketmq/messages.js";
 import { dial } from "../../src/wire/channel/grpc-channel.js";
 import { clientChannelOptions } from "../../src/wire/channel-options.js";
 import { serveApi } from "../console/api/harness.js";
@@ -57,4 +63,41 @@ test("dead half messages are counted, listed and decided", async (t) => {
   assert.deepEqual(await sortedValues(quire.topic<number>("orders")), [1, 2, 4]);
   const counted = ["stored", "checked", "dead", "committed", "discarded"].map((event) => metrics.count("quire_half_message_events_total", { event }));
   assert.deepEqual([counted, metrics.read("quire_half_messages")], [[4, 4, 4, 3, 1], []]);
+});
+
+test("a group with capitals and a filter is an ordinary queue group, and continues from a backup", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const [topic, group] = [{ name: "orders" }, { name: "GID_Billing" }];
+  const receive = async (client: RawClient, batchSize: number) => {
+    const filterExpression = { type: FilterType.TAG, expression: "Paid" };
+    const times = { invisibleDuration: { seconds: 3_600 }, longPollingTimeout: { seconds: 20 } };
+    return (await client.receive({ group, messageQueue: { topic }, filterExpression, batchSize, ...times })).messages;
+  };
+  const { quire, metrics, raw, run, api } = await start(t);
+  for (const [body, tag] of Object.entries({ done: "Paid", skipped: "Open", running: "Paid", waiting: "Paid" })) {
+    await raw.ok("SendMessage", { messages: [{ topic, body: Buffer.from(body), systemProperties: { messageId: body, tag } }] });
+  }
+  const [done] = await receive(raw, 1);
+  await raw.ok("AckMessage", { group, topic, entries: [{ messageId: "done", receiptHandle: done?.systemProperties?.receiptHandle }] });
+  await receive(raw, 1);
+
+  assert.match(await run("queue list"), /GID_Billing/);
+  assert.match(await run("queue describe GID_Billing"), /\nfilter .*'Paid'/);
+  assert.match(await run("queue jobs GID_Billing --state running"), /running/);
+  const labels = { topic: "orders", group: "GID_Billing", state: "running" };
+  await until("the job is measured", () => metrics.read("quire_queue_jobs").some((series) => isDeepStrictEqual(series, { value: 1, labels })));
+  assert.match(JSON.stringify((await api.get("/queues/orders/GID_Billing")).json), /'Paid'/);
+  await until("the console finds the group", async () => JSON.stringify((await api.get("/queues?contains=billing")).json).includes("GID_Billing"));
+
+  await run(`backup create ${folder}`);
+  const restored = await start(t);
+  await restored.orders.delete();
+  await restored.run(`restore ${folder}`);
+  const [before, now] = await Promise.all([quire, restored.quire].map((client) => client.topic("orders").queue("GID_Billing").describe()));
+  assert.deepEqual(now?.settings, before?.settings);
+  assert.deepEqual(
+    (await receive(restored.raw, 10)).map(({ body }) => body.toString()),
+    ["running", "waiting"],
+  );
 });
