@@ -183,6 +183,9 @@ export const REASONS = {
   BACKUP_IN_PROGRESS: row("UNAVAILABLE", "wait"),
   BACKUP_STORE_FAILED: row("UNAVAILABLE", "wait"),
   BACKUP_DAMAGED: row("DATA_LOSS", "never", "file problem"),
+  // The object store of tiered topics has a problem.
+  STORE_UNAVAILABLE: row("UNAVAILABLE", "wait", "topic partition"),
+  STORE_DAMAGED: row("DATA_LOSS", "never", "file"),
   // A disk, a data folder or the broker itself has a problem.
   LOG_CORRUPT: row("DATA_LOSS", "never"),
   REPLICA_FAILED: row("UNAVAILABLE", "refresh", "topic partition"),

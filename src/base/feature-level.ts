@@ -87,3 +87,6 @@ export const ROCKETMQ_LEVEL = 9;
 
 /** Kept results, modes of job ids, retries of single jobs, limits for tenants, flows, and schedules that do not overlap. */
 export const JOB_FEATURES_LEVEL = 9;
+
+/** Tiered storage: the settings of topics, and the entries and snapshot section about objects. */
+export const TIERS_LEVEL = 9;

@@ -9,6 +9,7 @@ import type { PartitionModule } from "./partition/partition-module.js";
 import { producersModule } from "./producers/producers-module.js";
 import { flowsModule } from "./queues/flows/flow-state.js";
 import { queuesModule } from "./queues/queues-module.js";
+import { tiersModule } from "./tiers/state/tier-state.js";
 import { transactionModules } from "./transactions/transaction-modules.js";
 
 /** All partition modules. Their sections in partition snapshots have this order, and they apply an entry in this order. */
@@ -23,5 +24,6 @@ export const installedModules: readonly PartitionModule[] = [
   retainedModule,
   flowsModule,
   halfMessagesModule,
+  tiersModule,
   ...compactionModules,
 ];

@@ -6,6 +6,7 @@
 import type { AddressByProtocol } from "../base/cluster/listener-addresses.js";
 import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../base/ids.js";
 import type { Cleanup } from "../base/topics/cleanup.js";
+import type { TieringSettings } from "../base/topics/tiering.js";
 import type { IdentityView } from "./access-info.js";
 import type { AmqpView } from "./amqp-info.js";
 import type { MqttInfo } from "./mqtt-info.js";
@@ -32,7 +33,7 @@ export interface BrokerInfo {
   readonly successor?: NodeId;
 }
 
-export interface TopicSettings {
+export interface TopicSettings extends TieringSettings {
   /** The age at which records expire. Only whole segments are deleted, so a record can stay longer. 0: records never expire by age. */
   readonly retentionMs: number;
   /**

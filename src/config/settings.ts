@@ -244,6 +244,18 @@ export const settings = {
     doc: "With flush=interval, the maximum time before a record is synced to disk.",
   }),
 
+  "tiering.uploadAfterMs": duration({
+    default: 600 * SECOND_MS,
+    min: 100,
+    max: 7 * DAY_MS,
+    doc: "Longest time for which a tiered partition collects records before it uploads them.",
+  }),
+  "tiering.collectAfterMs": duration({
+    default: 3600 * SECOND_MS,
+    min: 100,
+    max: 7 * DAY_MS,
+    doc: "Time after a failed upload or an election at which unused objects are deleted from the store.",
+  }),
   "retention.checkMs": duration({
     default: 10 * SECOND_MS,
     min: 100,

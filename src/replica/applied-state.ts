@@ -5,7 +5,7 @@ import type { Frame, Log } from "../storage/log.js";
 import type { ReplicaStore, Snapshot } from "../storage/replica-store.js";
 import { Applier } from "./applier.js";
 import { LOST_ENTRIES_ADVICE } from "./frames.js";
-import type { SnapshotPayload, StateMachine } from "./replica-ports.js";
+import type { Offloading, SnapshotPayload, StateMachine } from "./replica-ports.js";
 import type { ReplicationBudget } from "./replication-budget.js";
 import type { CutPolicy } from "./snapshot-plan.js";
 import { Snapshots } from "./snapshots.js";
@@ -34,7 +34,7 @@ export interface AppliedStateListener {
 }
 
 /** The applied state of one replica. Applies committed entries to the state machine, and saves snapshots of it, so that the log can be cut. */
-export class AppliedState {
+export class AppliedState implements Offloading {
   readonly #options: AppliedStateOptions;
   readonly #applier: Applier;
   readonly #snapshots: Snapshots;
@@ -80,7 +80,7 @@ export class AppliedState {
   }
   get logStartOffset(): Offset {
     const { log, machine } = this.#options;
-    return log.startOffset > this.#firstBatchOffset ? log.startOffset : (machine.logStartOffset?.() ?? offset(0));
+    return log.startOffset > this.#firstBatchOffset && !machine.storedThrough?.() ? log.startOffset : (machine.logStartOffset?.() ?? offset(0));
   }
   get #firstBatchOffset(): Offset {
     const { machine } = this.#options;
@@ -101,6 +101,18 @@ export class AppliedState {
 
   onSynced(index: LogIndex): void {
     this.#snapshots.onSynced(index);
+  }
+
+  checkpoint(): void {
+    this.#snapshots.mark(this.appliedIndex);
+    if (this.#snapshots.isNews(this.appliedIndex)) this.#saveSnapshot();
+  }
+
+  offload(through: LogIndex): void {
+    const { machine, log } = this.#options;
+    const stored = logIndex(machine.storedThrough?.() ?? 0);
+    this.#snapshots.noteStored(stored);
+    this.#snapshots.cutBefore(log.endOffset, logIndex(Math.min(through, stored)));
   }
 
   snapshotForFollower(): Promise<Snapshot | undefined> {

@@ -60,6 +60,16 @@ export interface StateMachine {
   firstBatchOffset?(): Offset;
   /** Returns the log index of the oldest entry without records that the state still refers to. The log keeps this entry. Infinity if there is none. */
   oldestNeededIndex?(): number;
+  /** Returns the log index through which an object store has all needed entries; 0 if it has none. */
+  storedThrough?(): number;
+}
+
+/** Lets a replica do without the entries through `StateMachine.storedThrough`. */
+export interface Offloading {
+  /** Takes and keeps a snapshot at the applied entry, where a new follower can begin once the store has that entry. */
+  checkpoint(): void;
+  /** Lets new followers skip the stored entries, and drops the stored segments that end by `through`. */
+  offload(through: LogIndex): void;
 }
 
 export interface LeaderHint {
@@ -108,6 +118,8 @@ export interface Replica {
   >;
   /** The state machine that has applied the entries through `appliedIndex`. */
   readonly machine: StateMachine;
+  /** Undefined after the replica has stopped. */
+  readonly offloading?: Offloading | undefined;
   /** The error that has stopped the replica permanently, for example a failed sync. Undefined while the replica works. */
   readonly failure: Error | undefined;
 

@@ -8,7 +8,7 @@ import type { Log } from "../storage/log.js";
 import { CoreRunner, type CoreRunnerListener, type CoreRunnerOptions, type RoleChange } from "./core-runner.js";
 import { PendingRequests } from "./pending-requests.js";
 import { notLeader, unknownOutcome } from "./replica-errors.js";
-import type { Committed, LeaderHint, Payload, Proposal, ProposeOptions, Replica, StateMachine } from "./replica-ports.js";
+import type { Committed, LeaderHint, Offloading, Payload, Proposal, ProposeOptions, Replica, StateMachine } from "./replica-ports.js";
 import { WaitingProposals } from "./waiting-proposals.js";
 
 export interface LocalReplicaOptions extends CoreRunnerOptions {
@@ -99,6 +99,9 @@ export class LocalReplica implements Replica, CoreRunnerListener {
   }
   get logStartOffset(): Offset {
     return this.#runner.state.logStartOffset;
+  }
+  get offloading(): Offloading | undefined {
+    return this.#isRunning ? this.#runner.state : undefined;
   }
   get failure(): Error | undefined {
     return this.#failure;

@@ -25,9 +25,10 @@ export type PlannedLog = Pick<Log, "logStart" | "lastIndex" | "syncedIndex" | "s
 
 /**
  * Decides which snapshots to take and which to keep. It does no IO: `AppliedState` takes the snapshots, and `Snapshots`
- * saves them. Four kinds are kept:
+ * saves them. Five kinds are kept:
  *
  * - the one at the log start, for followers that need dropped entries;
+ * - the newest one whose entries an object store has, which such followers get instead, and the marked ones that will succeed it;
  * - those at the ends of whole segments, where the log may be cut;
  * - the newest one, where a restart begins;
  * - the newest one within the synced part of the log, where a restart after a power loss begins.
@@ -38,6 +39,8 @@ export class SnapshotPlan {
   #saved: LogIndex[];
   /** The log index of the newest snapshot, saved or not. */
   #newest: LogIndex;
+  #storedAt = 0;
+  #marked: readonly LogIndex[] | undefined;
   #bytesSince = 0;
   #bytesDue = CHECKPOINT_BYTES;
 
@@ -81,7 +84,8 @@ export class SnapshotPlan {
     const { syncedIndex, logStart } = this.#log;
     const ends = new Map(this.#log.segments().map((segment, i) => [segment.last.index, i + 1]));
     const newestSynced = index > syncedIndex ? this.#saved.findLast((at) => at <= syncedIndex) : undefined;
-    const isNeeded = (at: LogIndex): boolean => at === logStart.index || at === newestSynced;
+    const isNeeded = (at: LogIndex): boolean =>
+      at === logStart.index || at === newestSynced || (at > logStart.index && (at === this.#storedAt || this.#marked?.includes(at) === true));
     const places = this.#saved.flatMap((at) => ends.get(at) ?? []);
     const keptPlaces = new Set(thinnedEvenly(places));
     return this.#saved.filter((at) => isNeeded(at) || keptPlaces.has(ends.get(at) ?? 0));
@@ -90,6 +94,23 @@ export class SnapshotPlan {
   /** Notes that the snapshots at `index` and `kept` are on disk, and no others. */
   saved(index: LogIndex, kept: readonly LogIndex[]): void {
     this.#saved = [...kept, index];
+  }
+
+  /** Keeps the snapshot at `index`. The mark before it stays too, because `noteStored` may come a little later. */
+  mark(index: LogIndex): void {
+    this.#marked = [...(this.#marked?.slice(-1) ?? []), index];
+  }
+
+  /** Returns the snapshot that followers would newly get if an object store had the entries through `index`. */
+  newStoredAt(index: LogIndex): LogIndex | undefined {
+    return this.#saved.findLast((at) => at <= Math.min(index, this.#log.syncedIndex) && at > Math.max(this.#storedAt, this.#log.logStart.index));
+  }
+
+  /** Returns whether followers get another snapshot from now on. */
+  noteStored(index: LogIndex): boolean {
+    const at = this.newStoredAt(index);
+    this.#storedAt = at ?? this.#storedAt;
+    return at !== undefined;
   }
 
   /** Notes that an installed snapshot at `index` has replaced all others. */
@@ -114,7 +135,7 @@ export class SnapshotPlan {
 
   /** Returns the log index of the snapshot for a follower that needs dropped entries. */
   forFollower(policy: CutPolicy): LogIndex | undefined {
-    return policy === "state" ? this.#saved.at(-1) : this.#saved.find((at) => at === this.#log.logStart.index);
+    return policy === "state" ? this.#saved.at(-1) : this.#saved.find((at) => at === Math.max(this.#storedAt, this.#log.logStart.index));
   }
 
   /** Whether a whole segment ends at `index`. Uses a binary search, because this runs for every entry and a log may have many segments. */

@@ -1,4 +1,4 @@
-import type { LogIndex, Offset, ReplicaSetId } from "../base/ids.js";
+import { type LogIndex, logIndex, type Offset, type ReplicaSetId } from "../base/ids.js";
 import type { LogPosition, SnapshotMeta } from "../consensus/types.js";
 import type { Log } from "../storage/log.js";
 import type { ReplicaStore, Snapshot } from "../storage/replica-store.js";
@@ -10,6 +10,8 @@ import { type CutPolicy, SnapshotPlan } from "./snapshot-plan.js";
  * `Snapshots.install` sets the mark. After a crash, `open-replica.ts` finishes the installation.
  */
 export const installingKey = (replicaSetId: ReplicaSetId): string => `installing/${replicaSetId}`;
+
+const FIRST_ENTRY = logIndex(1);
 
 export interface SnapshotsOptions {
   readonly replicaSetId: ReplicaSetId;
@@ -58,6 +60,20 @@ export class Snapshots {
       if (kept === undefined) return;
       await store.saveSnapshot(replicaSetId, snapshot, kept);
       this.#plan.saved(snapshot.index, kept);
+    }).catch(failed);
+  }
+
+  mark(index: LogIndex): void {
+    this.#plan.mark(index);
+  }
+
+  /** Notes that an object store has the entries through `index`. The core then takes the first entry for dropped, so that an empty follower gets a snapshot. */
+  noteStored(index: LogIndex): void {
+    const { log, compacted, failed } = this.#options;
+    if (this.#plan.newStoredAt(index) === undefined) return;
+    this.#enqueue(async () => {
+      const term = this.#plan.noteStored(index) ? log.termAt(FIRST_ENTRY) : undefined;
+      if (term !== undefined) compacted({ index: FIRST_ENTRY, term });
     }).catch(failed);
   }
 

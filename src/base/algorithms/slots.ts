@@ -24,3 +24,12 @@ export class Slots {
     else next();
   }
 }
+
+export async function withSlot<Result>(slots: Slots, task: () => Promise<Result>): Promise<Result> {
+  await slots.acquire();
+  try {
+    return await task();
+  } finally {
+    slots.release();
+  }
+}

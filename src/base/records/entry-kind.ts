@@ -39,5 +39,7 @@ export const EntryKind = {
   retainedMessages: 19,
   /** Changes to the half messages of a partition. From feature level 9 on. */
   halfSteps: 20,
+  /** Changes to what the object store has of a partition. From feature level 9 on. */
+  tierSteps: 21,
 } as const;
 export type EntryKindCode = (typeof EntryKind)[keyof typeof EntryKind];

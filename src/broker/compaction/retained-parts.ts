@@ -2,6 +2,7 @@ import { logIndex, offset, term } from "../../base/ids.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../storage/log.js";
 import { findState } from "../partition/partition-state.js";
+import { wholeLogOf } from "../tiers/state/whole-log.js";
 import { ChunkDirectory } from "./chunk-directory.js";
 import { PassState } from "./pass-state.js";
 
@@ -13,7 +14,7 @@ const NO_ENTRY = { index: logIndex(0), term: term(0) };
  * then the complete segments with later records. The sizes of segments do not include chunks, or retention would count the same records several times.
  */
 export function retainedParts(replica: Pick<Replica, "log" | "machine">): { readonly parts: readonly SegmentInfo[]; readonly bytes: number } {
-  const { log } = replica;
+  const log = wholeLogOf(replica);
   const directory = findState(replica, ChunkDirectory);
   if (directory === undefined || directory.isEmpty) return { parts: log.segments(), bytes: log.bytes };
   const { chunks, compactedTo } = directory;

@@ -47,6 +47,8 @@ export interface ModuleState {
   firstBatchOffset?(): number;
   /** See `StateMachine.oldestNeededIndex`. */
   oldestNeededIndex?(): number;
+  /** See `StateMachine.storedThrough`. */
+  storedThrough?(): number;
   /** Returns the content of the snapshot section. */
   encode(): Buffer;
   /** Replaces the state with the content of a snapshot section. `version` is the section's version in the snapshot: the present one or an older one. */

@@ -3,6 +3,7 @@ import { assert, assertSafeInteger } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { type Offset, offset } from "../../base/ids.js";
 import { endOffsetOf, type Frame } from "../../base/records/frame.js";
+import { frameBytes } from "../../base/records/frame-codec.js";
 import { EntryKind, type ReadDetail, type Replica, type StateMachine } from "../../replica/replica-ports.js";
 import { decodeTrimEntry } from "../formats/trim-entry.js";
 import type { ModuleState, ModuleStates, PartitionModule, StateClass } from "./partition-module.js";
@@ -16,6 +17,8 @@ const NO_STATES: readonly ModuleState[] = [];
  * module is created at its first use. This saves memory, because a broker may have ten thousand idle partitions.
  */
 export class PartitionState implements StateMachine, ModuleStates {
+  /** The size of the entries that this object has applied. It is not part of the replicated state. */
+  appliedBytes = 0;
   readonly #modules: readonly PartitionModule[];
   #states = NO_STATES;
   #nextOffset = offset(0);
@@ -55,6 +58,12 @@ export class PartitionState implements StateMachine, ModuleStates {
     return Math.min(...this.#states.map((state) => state.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY));
   }
 
+  storedThrough(): number {
+    let through = 0;
+    for (const state of this.#states) through = state.storedThrough?.() ?? through;
+    return through;
+  }
+
   find<State extends ModuleState>(stateClass: StateClass<State>): State | undefined {
     for (const state of this.#states) if (state instanceof stateClass) return state;
     return undefined;
@@ -74,6 +83,7 @@ export class PartitionState implements StateMachine, ModuleStates {
   }
 
   apply(frame: Frame): void {
+    this.appliedBytes += frameBytes(frame) + (frame.omittedBytes ?? 0);
     if (frame.version === 2) this.#snapshotVersion = 2;
     switch (frame.kind) {
       case EntryKind.records:

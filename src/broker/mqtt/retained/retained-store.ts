@@ -1,5 +1,5 @@
 import { groupBy } from "../../../base/algorithms/group-by.js";
-import { Slots } from "../../../base/algorithms/slots.js";
+import { Slots, withSlot } from "../../../base/algorithms/slots.js";
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import { logIndex } from "../../../base/ids.js";
@@ -155,14 +155,5 @@ export class RetainedStore {
       if (index <= log.logStart.index) return undefined;
       throw thrown;
     }
-  }
-}
-
-async function withSlot<Result>(slots: Slots, task: () => Promise<Result>): Promise<Result> {
-  await slots.acquire();
-  try {
-    return await task();
-  } finally {
-    slots.release();
   }
 }

@@ -1,0 +1,75 @@
+import { EntryKind } from "../../../base/records/entry-kind.js";
+import type { Frame } from "../../../base/records/frame.js";
+import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
+import { checkVersion } from "../../formats/job-index.js";
+import type { ModuleState, PartitionModule } from "../../partition/partition-module.js";
+import type { StoredPart } from "./stored-part.js";
+
+/** An entry of kind `tierSteps` is a version byte and a list of these as JSON. A step with another `version` than the state has no effect. */
+export type TierStep =
+  /** Replaces `count` parts from the position `at`. This adds and drops objects, and makes and opens pages. */
+  | { readonly kind: "splice"; readonly version: number; readonly at: number; readonly count: number; readonly parts: readonly StoredPart[] }
+  | ({ readonly kind: "published" } & Published)
+  | { readonly kind: "damaged"; readonly version: number; readonly parts: readonly StoredPart[] };
+
+/** The newest manifest in the store, and the state that it shows. */
+export interface Published {
+  readonly name: string;
+  readonly version: number;
+  readonly logStartOffset: number;
+  readonly topicVersion: number;
+}
+
+const VERSION = 1;
+
+export const encodeTierStep = (step: TierStep): Buffer => Buffer.from(String.fromCharCode(VERSION) + JSON.stringify([step]));
+
+/** What the store has of one partition. */
+export class TierState implements ModuleState {
+  /** Counts the changes of `parts`. */
+  version = 0;
+  /** In log order. Replaced by each change. */
+  parts: readonly StoredPart[] = [];
+  published: Published | undefined = undefined;
+  /** The parts that were found damaged. Each replica that has their entries uploads them again. */
+  damaged: readonly StoredPart[] = [];
+
+  get isEmpty(): boolean {
+    return this.version === 0 && this.published === undefined;
+  }
+
+  storedThrough(): number {
+    return this.parts.at(-1)?.last ?? 0;
+  }
+
+  apply({ body }: Frame): void {
+    checkVersion("an entry of tiered storage", body[0] ?? 0, VERSION);
+    for (const step of readEntrySteps(body) as TierStep[]) if (step.version === this.version) this.#applyStep(step);
+  }
+
+  encode(): Buffer {
+    return Buffer.from(JSON.stringify(this));
+  }
+
+  decode(content: Buffer): void {
+    Object.assign(this, new TierState(), JSON.parse(content.toString()));
+  }
+
+  clear(): void {
+    Object.assign(this, new TierState());
+  }
+
+  #applyStep(step: TierStep): void {
+    if (step.kind === "published") this.published = step;
+    else if (!Array.isArray(step.parts) || !step.parts.every((part) => Number.isSafeInteger(part?.last))) throw corruptEntry("its objects are malformed");
+    else if (step.kind === "damaged") this.damaged = step.parts;
+    else {
+      this.parts = this.parts.toSpliced(step.at, step.count, ...step.parts);
+      this.version += 1;
+    }
+    const first = this.parts[0]?.first ?? Number.POSITIVE_INFINITY;
+    this.damaged = this.damaged.filter(({ last }) => last >= first);
+  }
+}
+
+export const tiersModule: PartitionModule = { entryKinds: [EntryKind.tierSteps], section: { tag: 22, version: 1 }, stateClass: TierState };

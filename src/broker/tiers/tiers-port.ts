@@ -1,0 +1,51 @@
+import { KIB, MIB } from "../../base/limits.js";
+
+/** The cluster's object store. Every call ends within a time limit. A failed `put` or `delete` may still take effect, at any later time. */
+export interface TierStore {
+  /** Resolves when the store has confirmed the whole content with its checksum. @throws QuireError STORE_UNAVAILABLE, like all methods */
+  put(key: string, content: Buffer): Promise<void>;
+  /** Returns undefined for a missing object, and fewer bytes if the object ends before `range.to`. */
+  get(key: string, range?: { readonly from: number; readonly to: number }): Promise<Buffer | undefined>;
+  /** Lists the objects in and below a folder, in any order. */
+  pages(folder: string): AsyncIterable<readonly { readonly key: string }[]>;
+  delete(key: string): Promise<void>;
+}
+
+/** Decides whether this cluster may change the store. */
+export interface StoreClaim {
+  /** Returns a number that rises whenever another cluster takes the store over. Cheap. @throws QuireError if this broker must not write or delete now */
+  generation(): Promise<number>;
+}
+
+export interface TierSettings {
+  /** The longest time for which a partition collects records before it uploads them. */
+  readonly uploadAfterMs: number;
+  /** The time after a failed request or an election at which a leader looks for objects that no state names. */
+  readonly collectAfterMs: number;
+}
+
+export const tierLimits = {
+  /** The usual size of an object, unless the segments of its topic are smaller. An object may reach twice this size, plus one entry. */
+  objectBytes: 32 * MIB,
+  /** The unit of reads from an object. */
+  blockBytes: 512 * KIB,
+  /** The whole objects that a broker uploads, checks or repairs at a time. */
+  transfers: 3,
+  /** The parts in one page. */
+  pageParts: 32,
+  /** This many of the oldest parts stay outside pages, so that retention does not open a page that was just made. */
+  oldestParts: 16,
+  damagedObjects: 16,
+} as const;
+
+/** A tiered partition as its leader sees it. */
+export interface TierReport {
+  readonly storedBytes: number;
+  readonly objects: number;
+  /** The approximate size of the entries that are not uploaded, and the time since the first of them. 0 while tiering is off. */
+  readonly lagBytes: number;
+  readonly lagMs: number;
+  /** Why the last attempt to change the store has failed, and for how long attempts have failed. */
+  readonly failure: { readonly message: string; readonly forMs: number } | undefined;
+  readonly damaged: readonly { readonly key: string; readonly startOffset: number; readonly endOffset: number }[];
+}

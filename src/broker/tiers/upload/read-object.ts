@@ -1,0 +1,24 @@
+import { logIndex } from "../../../base/ids.js";
+import { KIB, MIB } from "../../../base/limits.js";
+import type { Replica } from "../../../replica/replica-ports.js";
+import { memoryForReads } from "../../../storage/log.js";
+import { abortedOffsets } from "../../readable-range.js";
+import { type LogObject, LogObjectWriter } from "../objects/log-object.js";
+
+const OUTLINE_ROOM = 16 * KIB;
+
+/** Makes an object of committed entries whose transactions have ended. It ends early when it has reached `bytes`. @throws QuireError the errors of `Log.read` */
+export async function readObject(
+  replica: Replica,
+  { first, last, bytes }: { readonly first: number; readonly last: number; readonly bytes: number },
+): Promise<LogObject> {
+  const readBytes = Math.min(MIB, bytes);
+  const [writer, memory] = [new LogObjectWriter(bytes + readBytes + OUTLINE_ROOM), memoryForReads(readBytes)];
+  for (let next = first; next <= last && writer.bytes < bytes; ) {
+    const frames = await replica.log.read(logIndex(next), logIndex(last), readBytes, "whole", memory);
+    const aborted = abortedOffsets(replica);
+    for (const frame of frames) writer.add(frame, frame.isTransactional && aborted.has(frame.baseOffset));
+    next += frames.length;
+  }
+  return writer.finish();
+}
