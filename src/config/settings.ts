@@ -2,6 +2,7 @@
  * The table of a broker's settings: kind, unit, default, bounds and description of each. The names are those in the settings file. The environment variable for
  * `produce.batchBytesMax` is `QUIRE_PRODUCE_BATCH_BYTES_MAX`, and the flag is `--produce-batch-bytes-max`.
  */
+
 import { KIB, limits, MIB, timing } from "../base/limits.js";
 import { mqttLimits } from "../base/mqtt/mqtt-limits.js";
 import { topicBounds } from "../base/topics/number-bounds.js";
@@ -22,6 +23,7 @@ import {
   yesOrNo,
 } from "./kinds.js";
 import { listenerSettings } from "./listener-settings.js";
+import { tieringSettings } from "./tiering-settings.js";
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;
@@ -244,18 +246,7 @@ export const settings = {
     doc: "With flush=interval, the maximum time before a record is synced to disk.",
   }),
 
-  "tiering.uploadAfterMs": duration({
-    default: 600 * SECOND_MS,
-    min: 100,
-    max: 7 * DAY_MS,
-    doc: "Longest time for which a tiered partition collects records before it uploads them.",
-  }),
-  "tiering.collectAfterMs": duration({
-    default: 3600 * SECOND_MS,
-    min: 100,
-    max: 7 * DAY_MS,
-    doc: "Time after a failed upload or an election at which unused objects are deleted from the store.",
-  }),
+  ...tieringSettings,
   "retention.checkMs": duration({
     default: 10 * SECOND_MS,
     min: 100,

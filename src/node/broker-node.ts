@@ -30,6 +30,7 @@ import { createPeerNetwork } from "./create-peer-network.js";
 import { createReplicaManager, type ReplicaManagerObserver } from "./create-replica-manager.js";
 import { createRequestRouting } from "./create-request-routing.js";
 import { createStatistics } from "./create-statistics.js";
+import { createTiers } from "./create-tiers.js";
 import { endAll } from "./end-all.js";
 import { followBrokers } from "./follow-brokers.js";
 import { addHalfMessageMetrics } from "./half-message-metrics.js";
@@ -63,6 +64,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
     random: ports.random,
   });
   const ownLeaderships = new OwnLeaderships(clock, (changes) => network.announceLeaderships(changes));
+  const tiers = createTiers(context, { view, replicas: () => replicas });
   const replicas = createReplicaManager(context, { metadata, view, network, ownLeaderships, reconciler: () => controlPlane.reconciler, observer });
   const controlPlane = createControlPlane(context, { view, metadata, replicas, ownLeaderships, hasRoomAt });
   const toCluster = { queueCluster: (): QueueCluster => queueCluster(routing, recordCodec), askLeaders: ownAskLeaders((): Routing => routing, linkCalls) };
@@ -93,6 +95,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
     replicas,
     controlPlane,
     dataPlane,
+    tiers,
     coordinator,
     peerStreams,
     tunnelStreams,
@@ -150,6 +153,7 @@ export class BrokerNode {
     await clientServer.start();
     await this.#listeners.start(this.#context, this.parts);
     this.#backgroundJobs = new BackgroundJobs(this.#context, this.parts);
+    this.parts.tiers?.start();
     const addresses = {
       address: self.address,
       peerAddress: self.peerAddress,
@@ -162,6 +166,7 @@ export class BrokerNode {
   async stop(): Promise<void> {
     const { view, network, replicas, controlPlane, dataPlane, coordinator, peerStreams, tunnelStreams, clientServer } = this.parts;
     this.#backgroundJobs?.stop();
+    this.parts.tiers?.stop();
     await endAll([
       () => coordinator.close(),
       () => handOverAll(this.#context, { view, replicas }),

@@ -1,5 +1,7 @@
 import type { Clock, ProcessUsage, Random } from "../base/ports.js";
 import { systemClock, systemRandom, systemUsage } from "../base/system-ports.js";
+import type { TierStore } from "../broker/tiers/tiers-port.js";
+import type { Config } from "../config/settings.js";
 import { listenNodeSockets } from "../listener/node-sockets.js";
 import type { ListenSockets } from "../listener/socket-port.js";
 import { openLevelStore } from "../storage/database/level-store.js";
@@ -17,6 +19,8 @@ export interface BrokerPorts {
   readonly random: Random;
   readonly files: Files;
   readonly openStore: OpenStore;
+  /** Called if `tiering.store` is set. Absent in a test cluster without a store. */
+  readonly openTierStore?: ((config: Config) => TierStore) | undefined;
   readonly dial: Dial;
   readonly createServer: CreateServer;
   readonly listenSockets: ListenSockets;

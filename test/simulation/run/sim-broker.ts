@@ -1,5 +1,6 @@
 import { KIB } from "../../../src/base/limits.js";
 import type { ProcessUsage } from "../../../src/base/ports.js";
+import type { TierStore } from "../../../src/broker/tiers/tiers-port.js";
 import type { ProtocolName } from "../../../src/config/listeners.js";
 import { resolve } from "../../../src/config/resolve.js";
 import type { Config } from "../../../src/config/settings.js";
@@ -52,6 +53,8 @@ export interface SimBrokerOptions {
   readonly listeners?: readonly ProtocolName[];
   /** Further settings, by the names of their flags. */
   readonly flags?: Readonly<Record<string, string>>;
+  /** Used if the flags name a store. */
+  readonly openTierStore?: ((process: SimProcess) => TierStore) | undefined;
   readonly observer: { observe(...parts: Parameters<ClusterObserver["observe"]>): ReplicaManagerObserver };
   /** Called after the process has died, for any reason. */
   readonly onDeath: (broker: SimBroker) => void;
@@ -99,7 +102,7 @@ export class SimBroker {
 
   start(): void {
     if (this.process !== undefined || this.isOff) return;
-    const { network, observer, onEnd, measures } = this.#options;
+    const { network, observer, onEnd, measures, openTierStore } = this.#options;
     const process = this.machine.start();
     this.process = process;
     const stopping = new AbortController();
@@ -121,7 +124,7 @@ export class SimBroker {
         if (this.process === process) this.replicas = replicas;
       });
       const running = await startBroker(this.#config, {
-        ports,
+        ports: { ...ports, openTierStore: openTierStore && (() => openTierStore(process)) },
         logger: traceLogger(process.world, process.name),
         signal: stopping.signal,
         observer: Object.assign(observed, { routed }),

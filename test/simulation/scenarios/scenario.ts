@@ -29,7 +29,7 @@ export interface ScenarioClient {
   readonly process: SimProcess;
 }
 
-type BrokerChoices = Partial<Pick<SimBrokerOptions, "measures" | "racks" | "listensForCalls" | "listeners" | "keepsGroups" | "flags">> & {
+type BrokerChoices = Partial<Pick<SimBrokerOptions, "measures" | "racks" | "listensForCalls" | "listeners" | "keepsGroups" | "flags" | "openTierStore">> & {
   readonly seed?: number;
 };
 

@@ -1,0 +1,25 @@
+/** The part of the table in settings.ts for tiered storage. */
+import { duration, text } from "./kinds.js";
+
+const SECOND_MS = 1000;
+const DAY_MS = 86_400_000;
+
+export const tieringSettings = {
+  "tiering.store": text({
+    default: "",
+    lengthMax: 4_096,
+    doc: "Store for the history of tiered topics: `s3://BUCKET/PREFIX`, or a folder that all brokers share. All brokers need the same one.",
+  }),
+  "tiering.uploadAfterMs": duration({
+    default: 600 * SECOND_MS,
+    min: 100,
+    max: 7 * DAY_MS,
+    doc: "Longest time for which a tiered partition collects records before it uploads them.",
+  }),
+  "tiering.collectAfterMs": duration({
+    default: 3600 * SECOND_MS,
+    min: 100,
+    max: 7 * DAY_MS,
+    doc: "Time after a failed upload or an election at which unused objects are deleted from the store.",
+  }),
+} as const;

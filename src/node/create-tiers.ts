@@ -1,0 +1,29 @@
+import { LocalTiers } from "../broker/tiers/local-tiers.js";
+import type { LocalView } from "../cluster/local-view.js";
+import type { LocalReplicaManager } from "../replica/replica-manager.js";
+import type { BrokerContext } from "./broker-context.js";
+
+const PERIOD_MS_MAX = 1_000;
+
+interface TiersParts {
+  readonly view: LocalView;
+  readonly replicas: () => LocalReplicaManager;
+}
+
+/** Returns undefined for a broker without a store. */
+export function createTiers({ config, ports, disk, logger }: BrokerContext, { view, replicas }: TiersParts): LocalTiers | undefined {
+  const store = config.tiering.store === "" ? undefined : ports.openTierStore?.(config);
+  if (store === undefined) return undefined;
+  return new LocalTiers({
+    store,
+    claim: { generation: () => Promise.resolve(1) },
+    settings: config.tiering,
+    view,
+    replicas: () => replicas().all(),
+    isDiskLow: () => disk.space.room !== "enough" || disk.space.measured.freeBytes < 2 * config.disk.reserveBytes,
+    periodMs: Math.min(PERIOD_MS_MAX, config.retention.checkMs),
+    clock: ports.clock,
+    time: disk.time,
+    logger: logger.child({ part: "tiers" }),
+  });
+}
