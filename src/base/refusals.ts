@@ -10,6 +10,7 @@ import {
   RELAY_LEVEL,
   ROCKETMQ_LEVEL,
   SECURITY_LEVEL,
+  TIERS_LEVEL,
   TRANSACTIONS_LEVEL,
 } from "./feature-level.js";
 import type { NodeId, Term } from "./ids.js";
@@ -97,6 +98,13 @@ export const largeRecordsNotEnabled = (featureLevel: number): QuireError =>
     "FEATURE_LEVEL_UNSUPPORTED",
     `recordBytesMax needs feature level ${LARGE_RECORDS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: LARGE_RECORDS_LEVEL } },
+  );
+
+export const tiersNotEnabled = (featureLevel: number): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `tiered storage needs feature level ${TIERS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: TIERS_LEVEL } },
   );
 
 export const filtersNotEnabled = (featureLevel: number): QuireError =>

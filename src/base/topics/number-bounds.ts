@@ -22,6 +22,8 @@ const CENTURY_MS = 100 * 365 * 86_400_000;
 export const topicBounds = {
   retentionMs: { min: SECOND_MS, max: CENTURY_MS, zero: true },
   retentionBytes: { min: MIB, max: 2 ** 50, zero: true },
+  localRetentionMs: { min: SECOND_MS, max: CENTURY_MS, zero: true },
+  localRetentionBytes: { min: MIB, max: 2 ** 50, zero: true },
   segmentBytes: { min: MIB, max: KIB * MIB },
   segmentAgeMs: { min: SECOND_MS, max: CENTURY_MS, zero: true },
   flushIntervalMs: { min: 1, max: 60 * SECOND_MS },

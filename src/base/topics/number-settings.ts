@@ -9,4 +9,6 @@ export const NUMBER_SETTINGS = [
   "recordBytesMax",
   "compactionLagMs",
   "tombstoneRetentionMs",
+  "localRetentionMs",
+  "localRetentionBytes",
 ] as const;

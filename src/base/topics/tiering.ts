@@ -6,3 +6,16 @@ export interface TieringSettings {
   readonly localRetentionMs?: number;
   readonly localRetentionBytes?: number;
 }
+
+/** Whether a request turns tiering on. A limit for the local tier does, unless the request also has `tiered`. */
+export const turnsTieringOn = ({ tiered, localRetentionMs = 0, localRetentionBytes = 0 }: TieringSettings = {}): boolean =>
+  tiered ?? (localRetentionMs > 0 || localRetentionBytes > 0);
+
+/** Whether a request needs `TIERS_LEVEL`. */
+export const usesTiering = ({ tiered = false, localRetentionMs = 0, localRetentionBytes = 0 }: TieringSettings = {}): boolean =>
+  tiered || localRetentionMs > 0 || localRetentionBytes > 0;
+
+export function withoutTiering<Settings extends TieringSettings>(settings: Settings): Omit<Settings, keyof TieringSettings> {
+  const { tiered: _tiered, localRetentionMs: _ms, localRetentionBytes: _bytes, ...others } = settings;
+  return others;
+}

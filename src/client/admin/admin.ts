@@ -1,10 +1,11 @@
 import { QuireError } from "../../base/errors.js";
-import { LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
-import { compactionNotEnabled, largeRecordsNotEnabled } from "../../base/refusals.js";
+import { compactionNotEnabled, largeRecordsNotEnabled, tiersNotEnabled } from "../../base/refusals.js";
 import { shown } from "../../base/shown.js";
 import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
+import { usesTiering } from "../../base/topics/tiering.js";
 import type { TopicMessage } from "../../wire/messages/admin-messages.js";
 import { adminService, clusterService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
@@ -22,7 +23,7 @@ import {
 
 const LIMIT_NAMES = ["timeoutMs", "signal"];
 const COUNT_NAMES = ["partitions", "replicas", "writeQuorum", "readQuorum"] as const;
-const SETTING_NAMES = [...NUMBER_SETTINGS, "flush", "cleanup"] as const;
+const SETTING_NAMES = [...NUMBER_SETTINGS, "flush", "cleanup", "tiered"] as const;
 const UPDATE_NAMES = ["partitions", "replicas", "writeQuorum", "readQuorum", "settings"] as const;
 const CREATE_NAMES = [...UPDATE_NAMES, "validateOnly", "ifNotExists", ...LIMIT_NAMES];
 const PAGE_SIZE = 1_000;
@@ -143,6 +144,7 @@ export class Admin {
     const { settings } = options;
     const refusalAt = (level: number): QuireError | undefined => {
       if (usesCompaction(settings) && level < OPERATIONS_LEVEL) return compactionNotEnabled(level);
+      if (usesTiering(settings) && level < TIERS_LEVEL) return tiersNotEnabled(level);
       return settings?.recordBytesMax !== undefined && level < LARGE_RECORDS_LEVEL ? largeRecordsNotEnabled(level) : undefined;
     };
     if (refusalAt(this.#metadata.cache.featureLevel) === undefined) return;
@@ -184,6 +186,9 @@ function checkNumbers(options: CreateTopicOptions): void {
   for (const name of NUMBER_SETTINGS) checkWholeNumber(`settings.${name}`, settings[name], 0);
   if (settings.flush !== undefined && settings.flush !== "batch" && settings.flush !== "interval") {
     refuse("settings.flush", `settings.flush is ${JSON.stringify(settings.flush)}; use "batch" or "interval"`);
+  }
+  if (settings.tiered !== undefined && typeof settings.tiered !== "boolean") {
+    refuse("settings.tiered", `settings.tiered is ${shown(settings.tiered)}; use true or false`);
   }
   if (settings.cleanup !== undefined && !CLEANUPS.includes(settings.cleanup)) {
     refuse("settings.cleanup", `settings.cleanup is ${JSON.stringify(settings.cleanup)}; use "delete", "compact" or "compact-delete"`);

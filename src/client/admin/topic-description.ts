@@ -50,6 +50,18 @@ export interface TopicSettings {
   readonly compactionLagMs?: number;
   /** The time in milliseconds for which a tombstone stays after compaction has removed the earlier records of its key. 1 s to 100 years; default 24 hours. */
   readonly tombstoneRetentionMs?: number;
+  /**
+   * Whether records are uploaded to the cluster's object store (`tiering.store`). Uploaded records stay readable when this is turned off. `retentionMs` and
+   * `retentionBytes` apply to both tiers together. Default: false. A description lacks the setting if the topic was never tiered. Needs feature level 9.
+   */
+  readonly tiered?: boolean;
+  /**
+   * The age in milliseconds after which uploaded records may be deleted from the disks of the brokers. 1 s to 100 years, or 0 (default) for no limit. A limit
+   * turns `tiered` on, unless the same call sets that too.
+   */
+  readonly localRetentionMs?: number;
+  /** Like `localRetentionMs`, for the bytes that each replica keeps on its disk. 1 MiB to 1 PiB, or 0 (default) for no limit. */
+  readonly localRetentionBytes?: number;
 }
 
 export interface CreateTopicOptions extends CallLimits {
@@ -150,7 +162,12 @@ export function topicDescription(topic: TopicMessage): TopicDescription {
   return {
     ...rest,
     ...(amqpQueue && { amqpQueue }),
-    settings: { ...numbers, flush: settings?.flushMode === FlushMode.interval ? "interval" : "batch", ...(cleanup !== undefined && { cleanup }) },
+    settings: {
+      ...numbers,
+      flush: settings?.flushMode === FlushMode.interval ? "interval" : "batch",
+      ...(cleanup !== undefined && { cleanup }),
+      ...(settings?.tiered !== undefined && { tiered: settings.tiered }),
+    },
     partitionStates: partitionStates.map(({ partition, replicaNodeIds, leaderNodeId, term, replicaStates, targetNodeIds }) => ({
       partition,
       replicas: replicaNodeIds,

@@ -28,7 +28,7 @@ const REMEDIES: readonly (readonly [what: string, names: readonly string[], reme
   ["work", ["schema", "onInvalid"], SCHEMA],
   ["consume", ["schema", "onInvalid"], SCHEMA],
   ["topic", ["def", "_def", "kind", "~standard"], "pass a schema as an option: quire.topic(name, { schema })"],
-  ["create", [...NUMBER_SETTINGS, "cleanup", "flush"], "it is a setting of a topic: pass it in settings: { … }"],
+  ["create", [...NUMBER_SETTINGS, "cleanup", "flush", "tiered"], "it is a setting of a topic: pass it in settings: { … }"],
   ["schedule", ["pattern"], "use cron"],
   ["schedule", ["tz"], "use timeZone"],
 ];

@@ -1,13 +1,16 @@
 import { QuireError } from "../../base/errors.js";
-import { LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL } from "../../base/feature-level.js";
-import { compactionNotEnabled, largeRecordsNotEnabled } from "../../base/refusals.js";
+import { LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../base/feature-level.js";
+import { compactionNotEnabled, largeRecordsNotEnabled, tiersNotEnabled } from "../../base/refusals.js";
 import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
 import { describeBounds, isWithin, topicBounds } from "../../base/topics/number-bounds.js";
+import { turnsTieringOn, usesTiering, withoutTiering } from "../../base/topics/tiering.js";
 import type { TopicSettings } from "../view.js";
 
 /** @throws QuireError INVALID_SETTING for an invalid value or an unknown setting */
 export function checkTopicSettings(settings: Partial<TopicSettings>): void {
-  for (const [name, value] of Object.entries(settings)) {
+  const { tiered = false, ...others } = settings;
+  if (typeof tiered !== "boolean") throw invalid("tiered", `is ${JSON.stringify(tiered)}; it must be true or false`);
+  for (const [name, value] of Object.entries(others)) {
     if (value === undefined) continue;
     if (name === "flush") {
       if (value !== "batch" && value !== "interval") throw invalid(name, `is ${JSON.stringify(value)}; it must be "batch" or "interval"`);
@@ -34,7 +37,22 @@ export function settingsAtLevel(settings: Partial<TopicSettings>, featureLevel: 
   const hasCleanup = featureLevel >= OPERATIONS_LEVEL;
   if (!hasCleanup && usesCompaction(settings)) throw compactionNotEnabled(featureLevel);
   if (featureLevel < LARGE_RECORDS_LEVEL && settings.recordBytesMax !== undefined) throw largeRecordsNotEnabled(featureLevel);
-  return Object.fromEntries(Object.entries(settings).filter(([name, value]) => value !== undefined && (hasCleanup || name !== "cleanup")));
+  if (featureLevel < TIERS_LEVEL && usesTiering(settings)) throw tiersNotEnabled(featureLevel);
+  const known = featureLevel < TIERS_LEVEL ? withoutTiering(settings) : settings;
+  return Object.fromEntries(Object.entries(known).filter(([name, value]) => value !== undefined && (hasCleanup || name !== "cleanup")));
+}
+
+/**
+ * Decides `tiered` for a change of settings. It stays absent until it is turned on, because its presence tells brokers that the store may hold objects of the
+ * topic.
+ *
+ * @throws QuireError INVALID_SETTING if tiering is turned on without a store
+ */
+export function resolveTiering(change: Partial<TopicSettings>, present: Partial<TopicSettings>, hasStore: boolean): Partial<TopicSettings> {
+  const { tiered: _, ...others } = change;
+  if (!turnsTieringOn(change)) return present.tiered === undefined ? others : change;
+  if (hasStore || present.tiered === true) return { ...change, tiered: true };
+  throw invalid("tiered", "needs an object store, and the controller has none; set tiering.store on all brokers, or try it with: quire dev --tiered");
 }
 
 const invalid = (name: string, why: string): QuireError =>

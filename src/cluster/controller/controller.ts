@@ -30,6 +30,8 @@ export interface ControllerOptions {
   readonly machine: MetadataMachine;
   readonly host: Pick<ReplicaManager, "get">;
   readonly topicDefaults: TopicSettings;
+  /** Whether this broker has `tiering.store`. Default: false. */
+  readonly hasStore?: boolean;
   readonly reportMoves: ReportMoves;
   /** Whether a broker's disk has room for records. */
   readonly hasRoom: (broker: NodeId) => boolean;

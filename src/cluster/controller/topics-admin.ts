@@ -11,12 +11,12 @@ import type { CreateTopic, StoredTopic } from "../metadata/topics.js";
 import { BrokerChooser } from "../moves/choose-brokers.js";
 import type { ClusterAdmin, TopicChange, TopicInfo, TopicRequest, TopicSpec } from "../view.js";
 import { checkChosenPlacements } from "./check-chosen-placements.js";
-import { checkTopicSettings, settingsAtLevel } from "./check-topic-settings.js";
+import { checkTopicSettings, resolveTiering, settingsAtLevel } from "./check-topic-settings.js";
 import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
 import { candidatesFor, defaultReplicas, place } from "./placement.js";
 
-type Options = Pick<ControllerOptions, "view" | "machine" | "topicDefaults" | "hasRoom" | "clock" | "random" | "logger">;
+type Options = Pick<ControllerOptions, "view" | "machine" | "topicDefaults" | "hasStore" | "hasRoom" | "clock" | "random" | "logger">;
 
 export const topicsAdmin = (leader: MetadataLeader, options: Options): Pick<ClusterAdmin, "createTopic" | "updateTopic" | "deleteTopic"> => ({
   createTopic: (request) => leader.confirmRefusals(() => create(leader, options, request)),
@@ -67,7 +67,9 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
     ...(isResized && { resize: { replicas, targets: resizedPlacements(options, topic, replicas) } }),
     ...(writeQuorum !== undefined && { writeQuorum }),
     ...(readQuorum !== undefined && { readQuorum }),
-    ...(settings !== undefined && { settings: settingsAtLevel(settings, options.view.featureLevel) }),
+    ...(settings !== undefined && {
+      settings: resolveTiering(settingsAtLevel(settings, options.view.featureLevel), topic.settings, options.hasStore === true),
+    }),
   });
   options.logger.info({ topic: name, change }, "topic changed");
   return updated;
@@ -90,7 +92,7 @@ function resizedPlacements({ view, hasRoom }: Options, topic: TopicInfo, replica
   });
 }
 
-function specOf(request: TopicRequest, { view, topicDefaults }: Options): TopicSpec {
+function specOf(request: TopicRequest, { view, topicDefaults, hasStore = false }: Options): TopicSpec {
   if (!isInternalTopic(request.name)) checkTopicName(request.name);
   checkTopicNameAtLevel(request.name, view.featureLevel);
   const { partitions = 1, replicas = defaultReplicas(view) } = request;
@@ -104,7 +106,7 @@ function specOf(request: TopicRequest, { view, topicDefaults }: Options): TopicS
     replicas,
     writeQuorum,
     readQuorum,
-    settings: { ...topicDefaults, ...settingsAtLevel(request.settings ?? {}, view.featureLevel) },
+    settings: { ...topicDefaults, ...resolveTiering(settingsAtLevel(request.settings ?? {}, view.featureLevel), {}, hasStore) },
   };
 }
 

@@ -72,13 +72,13 @@ function createTopic(quire: Quire, fields: Fields) {
 
 function updateOptions(fields: Fields): UpdateTopicOptions {
   const [partitions, writeQuorum, readQuorum] = [fields.wholeNumber("partitions"), fields.wholeNumber("writeQuorum"), fields.wholeNumber("readQuorum")];
-  return given({ partitions, writeQuorum, readQuorum, settings: settingsOf(fields.object("settings", [...NUMBER_SETTINGS, "flush", "cleanup"])) });
+  return given({ partitions, writeQuorum, readQuorum, settings: settingsOf(fields.object("settings", [...NUMBER_SETTINGS, "flush", "cleanup", "tiered"])) });
 }
 
 function settingsOf(fields: Fields | undefined): TopicSettings | undefined {
   if (fields === undefined) return undefined;
   const numbers = Object.fromEntries(NUMBER_SETTINGS.map((name) => [name, fields.wholeNumber(name)]));
-  return given({ ...numbers, flush: fields.oneOf("flush", ["batch", "interval"]), cleanup: fields.oneOf("cleanup", CLEANUPS) });
+  return given({ ...numbers, flush: fields.oneOf("flush", ["batch", "interval"]), cleanup: fields.oneOf("cleanup", CLEANUPS), tiered: fields.flag("tiered") });
 }
 
 async function resetGroup(quire: Quire, { group, kafka }: { readonly group: string; readonly kafka: boolean }, body: unknown): Promise<ResetAnswer> {

@@ -48,6 +48,7 @@ function parseSettings(message: TopicSettingsMessage): Partial<TopicSettings> {
   }
   if (message.flushMode !== FlushMode.unspecified) settings.flush = flushMode(message.flushMode);
   if (message.cleanup !== 0) settings.cleanup = cleanup(message.cleanup);
+  if (message.tiered !== undefined) settings.tiered = message.tiered;
   return settings;
 }
 
@@ -67,7 +68,7 @@ const cleanup = (value: number): Cleanup =>
   cleanupFrom(value) ?? refuseField("topic.settings.cleanup", `is ${value}, which this broker does not know`, "use 1 (delete), 2 (compact) or 3 (both)");
 
 const settingOfPath = new Map<string, NumericSetting>(numericSettings.map((key) => [`settings.${settingFields[key]}`, key]));
-const paths = ["partitions", "replicas", "write_quorum", "read_quorum", "settings.flush_mode", "settings.cleanup", ...settingOfPath.keys()];
+const paths = ["partitions", "replicas", "write_quorum", "read_quorum", "settings.flush_mode", "settings.cleanup", ...settingOfPath.keys(), "settings.tiered"];
 
 /** Returns the changes to the fields that the update mask names. @throws QuireError INVALID_FIELD, INVALID_NAME */
 export function parseUpdateTopic(request: UpdateTopicRequest): { name: string; change: TopicChange } {
@@ -96,6 +97,9 @@ function changeOne(change: Mutable<TopicChange> & { settings: Partial<Mutable<To
       return;
     case "settings.flush_mode":
       change.settings.flush = flushMode(topic.settings?.flushMode ?? 0);
+      return;
+    case "settings.tiered":
+      change.settings.tiered = required(topic.settings?.tiered, "topic.settings.tiered");
       return;
     case "settings.cleanup":
       change.settings.cleanup = cleanup(topic.settings?.cleanup ?? 0);

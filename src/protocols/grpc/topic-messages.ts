@@ -16,7 +16,7 @@ import {
 } from "../../wire/messages/admin-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 
-export type NumericSetting = Exclude<keyof TopicSettings, "flush" | "cleanup">;
+export type NumericSetting = Exclude<keyof TopicSettings, "flush" | "cleanup" | "tiered">;
 
 /** The names of the numeric settings in admin.proto. */
 export const settingFields: Readonly<Record<NumericSetting, string>> = {
@@ -29,6 +29,8 @@ export const settingFields: Readonly<Record<NumericSetting, string>> = {
   recordBytesMax: "record_bytes_max",
   compactionLagMs: "compaction_lag_ms",
   tombstoneRetentionMs: "tombstone_retention_ms",
+  localRetentionMs: "local_retention_ms",
+  localRetentionBytes: "local_retention_bytes",
 };
 
 export const topicMessage = (topic: TopicDescription): Init<TopicMessage> => ({
@@ -74,6 +76,7 @@ export function topicFrom(message: TopicMessage | null): TopicDescription {
       ...(cleanup !== undefined && { cleanup }),
       ...(settings?.compactionLagMs !== undefined && { compactionLagMs: settings.compactionLagMs }),
       ...(settings?.tombstoneRetentionMs !== undefined && { tombstoneRetentionMs: settings.tombstoneRetentionMs }),
+      ...tieringFrom(settings ?? {}),
     },
     createdMs: message.createdMs,
     version: message.version,
@@ -85,6 +88,12 @@ export function topicFrom(message: TopicMessage | null): TopicDescription {
     })),
   };
 }
+
+const tieringFrom = ({ tiered, localRetentionMs, localRetentionBytes }: Partial<TopicSettingsMessage>): Partial<TopicSettings> => ({
+  ...(tiered !== undefined && { tiered }),
+  ...(localRetentionMs !== undefined && { localRetentionMs }),
+  ...(localRetentionBytes !== undefined && { localRetentionBytes }),
+});
 
 export const createTopicMessage = ({ settings, validateOnly = false, ...topic }: TopicRequest): Init<CreateTopicRequest> => ({
   topic: { ...topic, ...(settings !== undefined && { settings: settingsMessage(settings) }) },
@@ -100,6 +109,7 @@ export function updateTopicMessage(name: string, { settings = {}, ...numbers }: 
   if (numbers.readQuorum !== undefined) paths.push("read_quorum");
   if (settings.flush !== undefined) paths.push("settings.flush_mode");
   if (settings.cleanup !== undefined) paths.push("settings.cleanup");
+  if (settings.tiered !== undefined) paths.push("settings.tiered");
   for (const key of Object.keys(settingFields) as NumericSetting[]) if (settings[key] !== undefined) paths.push(`settings.${settingFields[key]}`);
   return { topic: { name, ...numbers, settings: settingsMessage(settings) }, updateMask: { paths } };
 }
