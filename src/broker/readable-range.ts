@@ -4,16 +4,19 @@ import { ChunkDirectory } from "./compaction/chunk-directory.js";
 import type { OffsetRange } from "./data-plane-port.js";
 import { OffsetSet } from "./formats/offset-set.js";
 import { findState } from "./partition/partition-state.js";
+import { TierState } from "./tiers/state/tier-state.js";
 import { AbortedOffsets } from "./transactions/participant/aborted-offsets.js";
 import { OpenTransactions } from "./transactions/participant/open-transactions.js";
 
 /** Returns the offset before which records are read from chunks; 0 if the partition was never compacted. */
 export const compactedOffset = (replica: Pick<Replica, "machine">): number => findState(replica, ChunkDirectory)?.compactedTo ?? 0;
 
-/** Returns the first offset that was not trimmed and is still in the log, in its batch or in a chunk. */
+/** Returns the first offset that was not trimmed and is still in the log, in the object store or in a chunk. */
 export function earliestOffset(replica: Replica): Offset {
   const { logStartOffset, log } = replica;
-  return log.startOffset > logStartOffset && log.startOffset > compactedOffset(replica) ? log.startOffset : logStartOffset;
+  if (log.startOffset <= logStartOffset) return logStartOffset;
+  const start = Math.min(log.startOffset, findState(replica, TierState)?.parts[0]?.startOffset ?? log.startOffset) as Offset;
+  return start > logStartOffset && start > compactedOffset(replica) ? start : logStartOffset;
 }
 
 /**

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { KIB } from "../../../src/base/limits.js";
+import { KIB, MIB } from "../../../src/base/limits.js";
 import { findState } from "../../../src/broker/partition/partition-state.js";
 import { TierState } from "../../../src/broker/tiers/state/tier-state.js";
 import type { CreateTopicOptions } from "../../../src/client/index.js";
@@ -8,7 +8,7 @@ import type { SimBroker } from "../run/sim-broker.js";
 import { Scenario, type ScenarioClient } from "./scenario.js";
 
 const FLAGS = { "tiering-store": "/store", "tiering-upload-after-ms": "2s", "tiering-collect-after-ms": "5s" };
-const PADDING = { headers: { padding: "x".repeat(8 * KIB) } };
+const PADDING = { headers: { padding: "x".repeat(128 * KIB) } };
 
 function stageOf(scenario: Scenario, client: ScenarioClient, store: MemoryTierStore) {
   let sent = 0;
@@ -19,7 +19,7 @@ function stageOf(scenario: Scenario, client: ScenarioClient, store: MemoryTierSt
   const state = () => findState(replicaOn() ?? assert.fail("the partition has no leader"), TierState) ?? new TierState();
   return {
     ...{ ...client, scenario, store, replicaOn, state },
-    /** Sends the next numbers, from 0, in batches of 8 KiB. Eight of them fill a segment. */
+    /** Sends the next numbers, from 0, in batches of 128 KiB. About eight of them fill a segment. */
     async fill(count: number) {
       for (const end = sent + count; sent < end; sent++) await client.topic.send(sent, PADDING);
     },
@@ -41,7 +41,7 @@ export function onTierStage(
 ): Promise<void> {
   return Scenario.run(
     (scenario, client) => script(stageOf(scenario, client, store)),
-    { segmentBytes: 64 * KIB, localRetentionBytes: 1, ...topic },
+    { ...topic, settings: { segmentBytes: MIB, localRetentionMs: 1_000, ...topic.settings } },
     { ...brokers, flags: { ...FLAGS, ...brokers.flags }, openTierStore: ({ clock }) => store.open(clock) },
   );
 }

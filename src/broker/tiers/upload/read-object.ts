@@ -17,7 +17,7 @@ export async function readObject(
   for (let next = first; next <= last && writer.bytes < bytes; ) {
     const frames = await replica.log.read(logIndex(next), logIndex(last), readBytes, "whole", memory);
     const aborted = abortedOffsets(replica);
-    for (const frame of frames) writer.add(frame, frame.isTransactional && aborted.has(frame.baseOffset));
+    for (const frame of frames) if (writer.bytes < bytes) writer.add(frame, frame.isTransactional && aborted.has(frame.baseOffset));
     next += frames.length;
   }
   return writer.finish();
