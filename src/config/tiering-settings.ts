@@ -1,5 +1,6 @@
 /** The part of the table in settings.ts for tiered storage. */
-import { duration, text } from "./kinds.js";
+import { MIB } from "../base/limits.js";
+import { bytes, duration, text } from "./kinds.js";
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;
@@ -22,4 +23,5 @@ export const tieringSettings = {
     max: 7 * DAY_MS,
     doc: "Time after a failed upload or an election at which unused objects are deleted from the store.",
   }),
+  "tiering.cacheBytes": bytes({ default: 128 * MIB, min: MIB, max: 65_536 * MIB, doc: "Memory for records that are read from the store." }),
 } as const;

@@ -3,6 +3,7 @@ import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
 import { limits } from "../base/limits.js";
 import { GroupCoordinator } from "../broker/groups/group-coordinator.js";
 import type { QueueCluster } from "../broker/queues/queues-port.js";
+import type { LocalTiers } from "../broker/tiers/local-tiers.js";
 import type { TransactionRequest } from "../broker/transactions/transactions-port.js";
 import { metadataInitial } from "../cluster/formation/cluster-membership.js";
 import { LocalView } from "../cluster/local-view.js";
@@ -64,8 +65,8 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
     random: ports.random,
   });
   const ownLeaderships = new OwnLeaderships(clock, (changes) => network.announceLeaderships(changes));
-  const tiers = createTiers(context, { view, replicas: () => replicas });
-  const replicas = createReplicaManager(context, { metadata, view, network, ownLeaderships, reconciler: () => controlPlane.reconciler, observer });
+  const tiers: LocalTiers | undefined = createTiers(context, { view, replicas: () => replicas });
+  const replicas = createReplicaManager(context, { metadata, view, network, ownLeaderships, tiers, reconciler: () => controlPlane.reconciler, observer });
   const controlPlane = createControlPlane(context, { view, metadata, replicas, ownLeaderships, hasRoomAt });
   const toCluster = { queueCluster: (): QueueCluster => queueCluster(routing, recordCodec), askLeaders: ownAskLeaders((): Routing => routing, linkCalls) };
   const dataPlane = createDataPlane(context, { view, metadata, producerUses: controlPlane.producerUses, replicas, hasRoomAt, ...toCluster });

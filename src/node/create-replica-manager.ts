@@ -1,4 +1,6 @@
 import { METADATA_REPLICA_SET } from "../base/ids.js";
+import type { LocalTiers } from "../broker/tiers/local-tiers.js";
+import { historyWithoutStore } from "../broker/tiers/read/without-store.js";
 import type { LocalView } from "../cluster/local-view.js";
 import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
 import type { OwnLeaderships } from "../cluster/own-leaderships.js";
@@ -20,6 +22,7 @@ export interface ReplicaManagerObserver {
 }
 
 interface ReplicaManagerParts {
+  readonly tiers: LocalTiers | undefined;
   readonly metadata: MetadataMachine;
   readonly view: LocalView;
   readonly network: PeerNetwork;
@@ -59,7 +62,7 @@ export function createReplicaManager(context: BrokerContext, parts: ReplicaManag
       inflightMessagesMax: INFLIGHT_MESSAGES_MAX,
       inflightBytesMax: config.replication.inflightBytesMax,
     },
-    machineFor: stateMachines(metadata),
+    machineFor: stateMachines(metadata, parts.tiers?.historyOf ?? historyWithoutStore(context.ports.clock)),
     leadershipChanged: leadershipListener(context, parts),
   };
   const replicas = new LocalReplicaManager(observer?.decorate(options) ?? options);

@@ -8,12 +8,12 @@ import { type ReplicaSetKind, replicaSetKind } from "../replica/replica-set-kind
 type MachineFor = ReplicaManagerOptions["machineFor"];
 
 /** Returns the function that gives each replica set its state machine and the policy for cutting its log. */
-export function stateMachines(metadata: MetadataMachine): MachineFor {
+export function stateMachines(metadata: MetadataMachine, historyOf?: PartitionState["historyOf"]): MachineFor {
   const kinds: Record<ReplicaSetKind, () => ReturnType<MachineFor>> = {
     // The cluster metadata always has the same state machine object, because many parts of the broker read from this object. When the replica opens, it
     // restores the state of the object.
     metadata: () => ({ machine: metadata, cutPolicy: "state" }),
-    partition: () => ({ machine: new PartitionState(installedModules), cutPolicy: "records" }),
+    partition: () => ({ machine: new PartitionState(installedModules, historyOf), cutPolicy: "records" }),
   };
   return (id: ReplicaSetId) => kinds[replicaSetKind(id)]();
 }

@@ -18,6 +18,7 @@ import { type CarriedRecord, decodeCarriedRecords } from "../queues/state/carrie
 import { QueueState } from "../queues/state/queue-state.js";
 import { Cursor, type CursorOptions } from "../read/cursor.js";
 import { abortedOffsets, compactedOffset, earliestOffset } from "../readable-range.js";
+import { historyOf } from "../tiers/state/history-of.js";
 
 export interface ExportRange {
   readonly offset: number;
@@ -77,10 +78,12 @@ export async function exportCarried({ records: codec }: RestOptions, replica: Re
   const piece = state?.pieces.find(({ to }) => to > offset);
   if (state === undefined || piece === undefined || piece.from >= endOffset) return { batches: [], nextOffset: endOffset };
   const index = logIndex(piece.index);
-  const [frame] = await replica.log.read(index, index, backupLimits.exportBytes).catch((thrown: unknown) => {
-    if (index > replica.log.logStart.index) throw thrown;
-    throw moved("retention", piece.from);
-  });
+  const [frame] = await historyOf(replica)
+    .read(index, index, backupLimits.exportBytes)
+    .catch((thrown: unknown) => {
+      if (index > historyOf(replica).logStart.index) throw thrown;
+      throw moved("retention", piece.from);
+    });
   if (frame?.kind !== EntryKind.carriedRecords) throw new QuireError("LOG_CORRUPT", `entry ${index} does not contain the carried record ${piece.from}`);
   const [from, to] = [Math.max(offset, piece.from), Math.min(endOffset, piece.to)];
   // Jobs that were finished since the capture are included, because the backup has them as unfinished. Without groups, only the marks tell

@@ -1,6 +1,7 @@
 import type { Frame } from "../../base/records/frame.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { findState } from "../partition/partition-state.js";
+import { historyOf } from "../tiers/state/history-of.js";
 import type { ChunkCache } from "./chunk-cache.js";
 import { ChunkDirectory } from "./chunk-directory.js";
 import { endOfFragment, frameOfFragment } from "./fragments.js";
@@ -24,7 +25,7 @@ export async function compactedFrames(
   const chunk = directory?.next(offset);
   const end = Math.min(chunk?.to ?? Number.POSITIVE_INFINITY, directory?.compactedTo ?? offset);
   if (chunk === undefined) return { frames: [], removed: [{ from: offset, to: end }] };
-  const fragments = chunks.find(chunk) ?? (await chunks.load(replica.log, chunk));
+  const fragments = chunks.find(chunk) ?? (await chunks.load(historyOf(replica), chunk));
   if (directory?.next(offset) !== chunk) return await compactedFrames(replica, chunks, { offset, framesMax });
   const later = fragments.filter((fragment) => endOfFragment(fragment) > offset && fragment.baseOffset < end);
   const taken = later.slice(0, framesMax);

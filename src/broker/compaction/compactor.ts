@@ -11,6 +11,7 @@ import type { LocalRetained } from "../mqtt/retained/local-retained.js";
 import { PartitionState } from "../partition/partition-state.js";
 import type { LocalQueues } from "../queues/local-queues.js";
 import type { ReadPace } from "../read/read-pace.js";
+import { historyOf } from "../tiers/state/history-of.js";
 import { Pass, type PassResult } from "./pass.js";
 import { PassLog } from "./pass-log.js";
 import { type PassPlan, planPass } from "./pass-plan.js";
@@ -156,8 +157,9 @@ export class Compactor {
     }).run();
   }
 
-  async #beginsWithOldRecord({ replica: { log }, partition, plan, settings }: Due): Promise<boolean> {
+  async #beginsWithOldRecord({ replica, partition, plan, settings }: Due): Promise<boolean> {
     if (plan.from < partition.firstBatchOffset()) return true;
+    const log = historyOf(replica);
     const index = await log.indexOfOffset(offset(plan.from));
     const [frame] = await log.read(index, index, 0, "outline");
     return frame !== undefined && this.#hasAged(frame.acceptedTimeMs, settings);

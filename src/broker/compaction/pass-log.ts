@@ -9,6 +9,7 @@ import { memoryForReads } from "../../storage/log.js";
 import type { RecordCodec } from "../formats/record-codec.js";
 import type { ReadPace } from "../read/read-pace.js";
 import { abortedOffsets } from "../readable-range.js";
+import { historyOf } from "../tiers/state/history-of.js";
 import type { Chunk } from "./chunk-directory.js";
 import { type Fragment, fragmentOfFrame } from "./fragments.js";
 import type { PassState } from "./pass-state.js";
@@ -81,7 +82,7 @@ export class PassLog {
     const { replica, records, pause } = this.#options;
     await pause();
     return await this.#paced(
-      () => readChunk(replica.log, chunk, records),
+      () => readChunk(historyOf(replica), chunk, records),
       () => chunk.bytes,
     );
   }
@@ -89,9 +90,9 @@ export class PassLog {
   /** Returns the batches from `from` on that begin before `to`, except aborted ones. Reads ahead while the caller works, and later reuses their memory. */
   async *batches(from: number, to: number): AsyncGenerator<readonly Fragment[]> {
     const { replica, pause } = this.#options;
-    const start = Math.max(from, replica.log.startOffset);
+    const start = Math.max(from, historyOf(replica).startOffset);
     if (start >= to) return;
-    let reading: Promise<Frame[]> | undefined = this.#read(await replica.log.indexOfOffset(offset(start)));
+    let reading: Promise<Frame[]> | undefined = this.#read(await historyOf(replica).indexOfOffset(offset(start)));
     try {
       for (let turn = 0; reading !== undefined; turn = 1 - turn) {
         const frames: Frame[] = await reading;
@@ -112,7 +113,7 @@ export class PassLog {
 
   /** Passes over the chunks of earlier passes without reading them all. */
   async #readAfter(last: Frame, turn: number): Promise<Frame[]> {
-    const { log } = this.#options.replica;
+    const log = historyOf(this.#options.replica);
     this.#memories[turn] ??= memoryForReads(READ_BYTES);
     const from = last.kind === EntryKind.compactionStep ? await log.indexOfOffset(last.baseOffset) : indexPlus(last.index, 1);
     return await this.#read(from, this.#memories[turn]);
@@ -121,7 +122,7 @@ export class PassLog {
   #read(from: LogIndex, memory?: Buffer): Promise<Frame[]> {
     const { replica } = this.#options;
     return this.#paced(
-      () => replica.log.read(from, replica.appliedIndex, READ_BYTES, "whole", memory),
+      () => historyOf(replica).read(from, replica.appliedIndex, READ_BYTES, "whole", memory),
       (frames) => frames.reduce((sum, frame) => sum + frameBytes(frame), 0),
     );
   }

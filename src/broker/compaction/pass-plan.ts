@@ -6,6 +6,7 @@ import type { CompactionSettings } from "../../base/topics/cleanup.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { PartitionState } from "../partition/partition-state.js";
 import { QueueState } from "../queues/state/queue-state.js";
+import { wholeLogOf } from "../tiers/state/whole-log.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";
 import { ChunkDirectory } from "./chunk-directory.js";
 import { PassState } from "./pass-state.js";
@@ -43,7 +44,9 @@ export function planPass(planned: PlannedPartition): PassPlan | undefined {
   const directory = partition.stateOf(ChunkDirectory);
   const from = Math.max(state.cleanTo, partition.logStartOffset());
   const to = Math.min(replica.highWatermark, partition.find(OpenTransactions)?.firstNeededOffset() ?? Number.POSITIVE_INFINITY);
-  const oldSegment = replica.log.segments().findLast(({ endedMs }) => endedMs + settings.compactionLagMs <= now.earliestMs);
+  const oldSegment = wholeLogOf(replica)
+    .segments()
+    .findLast(({ endedMs }) => endedMs + settings.compactionLagMs <= now.earliestMs);
   const oldTo = settings.compactionLagMs === 0 ? to : Math.min(to, oldSegment?.endOffset ?? 0);
   const tombstonesTo = state.tombstonesTo(now.earliestMs - settings.tombstoneRetentionMs);
   const plan = { from, to, oldTo, tombstonesTo, needsOldRecord: false };
@@ -68,7 +71,8 @@ const waitMs = ({ settings, checkMs }: PlannedPartition, bytes: number): number 
   Math.min(settings.segmentAgeMs || Number.POSITIVE_INFINITY, (CHECKS_MIN + bytes / BYTES_PER_CHECK) * checkMs);
 
 /** Returns the size of the log from the segment on in which the last pass has begun, or from that of an older chunk. */
-function grownBytes({ replica: { log }, partition }: PlannedPartition): number {
+function grownBytes({ replica, partition }: PlannedPartition): number {
+  const log = wholeLogOf(replica);
   const since = Math.min(partition.stateOf(PassState).recent.at(-1)?.index ?? 0, partition.stateOf(ChunkDirectory).oldestNeededIndex());
   return log.segments().reduce((rest, { last, bytes }) => (last.index < since ? rest - bytes : rest), log.bytes);
 }

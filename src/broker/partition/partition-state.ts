@@ -6,6 +6,7 @@ import { endOffsetOf, type Frame } from "../../base/records/frame.js";
 import { frameBytes } from "../../base/records/frame-codec.js";
 import { EntryKind, type ReadDetail, type Replica, type StateMachine } from "../../replica/replica-ports.js";
 import { decodeTrimEntry } from "../formats/trim-entry.js";
+import type { History } from "../tiers/state/history-of.js";
 import type { ModuleState, ModuleStates, PartitionModule, StateClass } from "./partition-module.js";
 import { decodeSnapshot, encodeSnapshot, newerSnapshot, type SnapshotSection, type SnapshotVersion } from "./partition-snapshot.js";
 
@@ -19,6 +20,7 @@ const NO_STATES: readonly ModuleState[] = [];
 export class PartitionState implements StateMachine, ModuleStates {
   /** The size of the entries that this object has applied. It is not part of the replicated state. */
   appliedBytes = 0;
+  readonly historyOf: ((replica: Replica) => History) | undefined;
   readonly #modules: readonly PartitionModule[];
   #states = NO_STATES;
   #nextOffset = offset(0);
@@ -30,7 +32,8 @@ export class PartitionState implements StateMachine, ModuleStates {
    */
   #snapshotVersion: SnapshotVersion = 1;
 
-  constructor(modules: readonly PartitionModule[]) {
+  constructor(modules: readonly PartitionModule[], historyOf?: (replica: Replica) => History) {
+    this.historyOf = historyOf;
     this.#modules = modules;
   }
 

@@ -14,6 +14,7 @@ import { findState } from "../partition/partition-state.js";
 import type { TrafficCounters } from "../partition/partition-traffic.js";
 import type { ServedPartitions } from "../partition/served-partitions.js";
 import { abortedOffsets, compactedOffset, earliestOffset, readableOffset } from "../readable-range.js";
+import { historyOf } from "../tiers/state/history-of.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";
 import { type KafkaConversions, needsConversion } from "./kafka-conversions.js";
 import type { ReadMetrics } from "./read-metrics.js";
@@ -253,7 +254,7 @@ export class Cursor {
     if (from === undefined) return this.#lookUp(replica);
     const through = this.#lastReadableIndex(replica);
     if (from > through) return [];
-    const cached = replica.log.readCached(from, through, options.bytesMax);
+    const cached = historyOf(replica).readCached(from, through, options.bytesMax);
     if (cached !== undefined) return this.#advance(cached, replica, options);
     // Gigabytes of chunks may lie between two batches.
     if (from !== this.#foundIndex && from <= (findState(replica, ChunkDirectory)?.lastIndex ?? 0)) return this.#lookUp(replica);
@@ -294,7 +295,7 @@ export class Cursor {
     let fragments = chunk.records === 0 && !withHidden ? [] : this.#chunks.find(chunk);
     if (fragments === undefined) {
       if (disk.turn === undefined) return await this.#awaitTurn(replica, options, disk);
-      fragments = await this.#chunks.load(replica.log, chunk);
+      fragments = await this.#chunks.load(historyOf(replica), chunk);
       disk.bytes += chunk.bytes;
       if (directory?.next(this.#position) !== chunk) return undefined;
     }
@@ -314,7 +315,7 @@ export class Cursor {
     const seeks = this.#seeks;
     const position = this.#position;
     try {
-      const found = await replica.log.indexOfOffset(position);
+      const found = await historyOf(replica).indexOfOffset(position);
       if (seeks !== this.#seeks) return;
       this.#replica = replica;
       this.#index = found;
@@ -342,17 +343,17 @@ export class Cursor {
 
   /** Returns `#index`, or undefined if the replica was replaced or its log no longer contains the entry at `#index`. */
   #knownIndex(replica: Replica): LogIndex | undefined {
-    const isLost = this.#replica !== replica || (this.#index !== undefined && this.#index <= replica.log.logStart.index);
+    const isLost = this.#replica !== replica || (this.#index !== undefined && this.#index <= historyOf(replica).logStart.index);
     return isLost ? undefined : this.#index;
   }
 
   async #readDisk(replica: Replica, from: LogIndex, through: LogIndex, bytesMax: number): Promise<Frame[] | undefined> {
     const fittingBytes = Math.max(SHORTENED_READ_BYTES_MIN, Math.ceil(bytesMax / this.#growth));
     try {
-      return await replica.log.read(from, through, Math.min(bytesMax, fittingBytes));
+      return await historyOf(replica).read(from, through, Math.min(bytesMax, fittingBytes));
     } catch (error) {
       // Retention may have deleted the segment during the read. The caller then looks up the position again, or finds that it is out of range.
-      if (from <= replica.log.logStart.index) return undefined;
+      if (from <= historyOf(replica).logStart.index) return undefined;
       throw error;
     }
   }

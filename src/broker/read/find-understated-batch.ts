@@ -5,6 +5,7 @@
  * An understated batch that reaches the wanted time is usually among the last ones before that result. To read all earlier ones would make the cost of every
  * search grow with the log.
  */
+
 import { QuireError } from "../../base/errors.js";
 import { logIndex, offset } from "../../base/ids.js";
 import { KIB, MIB } from "../../base/limits.js";
@@ -16,6 +17,7 @@ import { readChunk } from "../compaction/read-chunk.js";
 import type { RecordTimes } from "../formats/record-times.js";
 import { findState } from "../partition/partition-state.js";
 import { abortedOffsets, compactedOffset, earliestOffset } from "../readable-range.js";
+import { historyOf } from "../tiers/state/history-of.js";
 
 /** How far a search reads back from its latest result, in uncompressed bytes. The second size applies once it has met an understated batch. */
 const NEAR_BYTES = MIB;
@@ -82,7 +84,7 @@ async function readBefore(
   replica: Replica,
   { to, entries, uncommitted }: { readonly to: number; readonly entries: number; readonly uncommitted: boolean },
 ): Promise<Stretch> {
-  const { log } = replica;
+  const log = historyOf(replica);
   const again: Stretch = { from: to, batches: [], entries: 0, wastedBytes: ENTRY_BYTES };
   if (to <= compactedOffset(replica)) {
     const directory = findState(replica, ChunkDirectory);

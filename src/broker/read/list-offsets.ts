@@ -13,6 +13,7 @@ import type { RecordTimes } from "../formats/record-times.js";
 import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
 import { findState } from "../partition/partition-state.js";
 import { abortedOffsets, compactedOffset, earliestOffset, offsetRange, readableOffset } from "../readable-range.js";
+import { historyOf } from "../tiers/state/history-of.js";
 import { findUnderstatedBatch, type TimeSearch, throwIfCancelled } from "./find-understated-batch.js";
 
 export interface ListOptions extends ConfirmOptions {
@@ -93,7 +94,7 @@ async function findBatch(replica: Replica, search: BoundedSearch, start: Offset)
   for (let from = start; ; from = offset(Math.max(from, earliestOffset(replica)))) {
     const directory = findState(replica, ChunkDirectory);
     const searchedTo = offset(Math.max(from, compactedOffset(replica)));
-    const compacted = directory && (await findFragment(replica.log, directory, { from, mayHave: isLate, isWanted: isLate }));
+    const compacted = directory && (await findFragment(historyOf(replica), directory, { from, mayHave: isLate, isWanted: isLate }));
     if (compacted !== undefined || searchedTo >= replica.highWatermark) return compacted;
     from = searchedTo;
     try {
@@ -113,7 +114,7 @@ async function findBatch(replica: Replica, search: BoundedSearch, start: Offset)
  */
 async function findFrame(replica: Replica, search: BoundedSearch, start: Offset): Promise<Frame | undefined> {
   const { timestampMs, uncommitted, end } = search;
-  const { log } = replica;
+  const log = historyOf(replica);
   for (let from = indexPlus(log.logStart.index, 1); ; ) {
     const found = await log.findTimestamp(timestampMs, from);
     if (found === undefined) return undefined;

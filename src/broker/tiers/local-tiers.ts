@@ -1,10 +1,13 @@
 import { Slots } from "../../base/algorithms/slots.js";
+import { QuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { findState } from "../partition/partition-state.js";
 import { partitionFolder } from "./objects/object-names.js";
 import { Pages } from "./objects/pages.js";
-import type { StoredPart } from "./state/stored-part.js";
+import { type HistoryParts, TieredHistory } from "./read/history.js";
+import { ObjectReader } from "./read/object-reader.js";
+import type { History } from "./state/history-of.js";
 import { TierState } from "./state/tier-state.js";
 import { type TierReport, tierLimits } from "./tiers-port.js";
 import type { TierServices } from "./upload/tier-services.js";
@@ -19,6 +22,9 @@ export interface LocalTiersOptions extends Omit<TierServices, "pages" | "transfe
 /** The tiered partitions of one broker. */
 export class LocalTiers {
   readonly services: TierServices;
+  readonly reader: ObjectReader;
+  readonly #historyParts: HistoryParts;
+  readonly #histories = new WeakMap<Replica, History>();
   readonly #options: LocalTiersOptions;
   readonly #replicas = new WeakMap<Replica, TieredReplica>();
   readonly #stopped = new AbortController();
@@ -27,6 +33,13 @@ export class LocalTiers {
   constructor(options: LocalTiersOptions) {
     this.#options = options;
     this.services = { ...options, pages: new Pages(options.store), transfers: new Slots(tierLimits.transfers), stopped: this.#stopped.signal };
+    this.reader = new ObjectReader(options.store, options.settings.cacheBytes, options.clock);
+    this.#historyParts = {
+      pages: this.services.pages,
+      reader: this.reader,
+      folderOf: (replica) => this.#folderOf(replica),
+      suspect: (replica, part) => this.#replicas.get(replica)?.leader?.suspect(part),
+    };
   }
 
   start(): void {
@@ -43,9 +56,15 @@ export class LocalTiers {
     return this.#replicas.get(replica)?.leader?.report;
   }
 
-  /** Has a part checked and repaired, because a read of it has failed. */
-  suspect(replica: Replica, part: StoredPart): void {
-    this.#replicas.get(replica)?.leader?.suspect(part);
+  readonly historyOf = (replica: Replica): History => {
+    if (!this.#histories.has(replica)) this.#histories.set(replica, new TieredHistory(replica, this.#historyParts));
+    return this.#histories.get(replica) as History;
+  };
+
+  #folderOf({ replicaSetId }: Replica): string {
+    const found = this.#options.view.partitionOf(replicaSetId);
+    if (found === undefined) throw new QuireError("NOT_READY", "this broker no longer knows the partition; try again", { retryAfterMs: 100 });
+    return partitionFolder(found.topic.topicId, found.partition.partition);
   }
 
   #tick(): void {
@@ -57,7 +76,7 @@ export class LocalTiers {
       if (found === undefined || replica.failure !== undefined) continue;
       const [{ topic }, { partition }] = [found, found.partition];
       if (topic.settings.tiered === undefined && findState(replica, TierState)?.isEmpty !== false) continue;
-      const tiered = this.#replicas.get(replica) ?? new TieredReplica({ services: this.services, replica, folder: partitionFolder(topic.topicId, partition) });
+      const tiered = this.#replicas.get(replica) ?? new TieredReplica({ services: this.services, replica, folder: this.#folderOf(replica) });
       this.#replicas.set(replica, tiered);
       tiered.tick(topic, partition, isDiskLow());
     }

@@ -22,6 +22,7 @@ export interface TierSettings {
   readonly uploadAfterMs: number;
   /** The time after a failed request or an election at which a leader looks for objects that no state names. */
   readonly collectAfterMs: number;
+  readonly cacheBytes: number;
 }
 
 export const tierLimits = {

@@ -1,8 +1,10 @@
 /** Frees the segments whose records are gone, by copying their remaining values to the end of the log. */
+
 import { KIB, MIB } from "../../../base/limits.js";
 import type { SegmentInfo } from "../../../storage/log.js";
 import { ByteReader } from "../../formats/bytes.js";
 import { firstPosition } from "../../formats/first-position.js";
+import { wholeLogOf } from "../../tiers/state/whole-log.js";
 import type { Row } from "./name-table.js";
 import { readChange, readProgress, withValue } from "./retained-entry.js";
 import { retainedLimits } from "./retained-limits.js";
@@ -20,7 +22,7 @@ const CHANGE_BYTES = 24;
 /** Returns the segments without needed records that the log keeps for their values. */
 export function heldSegments({ replica, state }: RetainedStore): SegmentInfo[] {
   const start = replica.machine.firstBatchOffset?.() ?? 0;
-  return replica.log
+  return wholeLogOf(replica)
     .segments()
     .filter(({ endOffset, last }) => endOffset <= start && last.index >= state.oldestNeededIndex() && last.index <= replica.appliedIndex);
 }
@@ -33,7 +35,7 @@ export async function carryValues(store: RetainedStore): Promise<void> {
   for (const [position, { segment, bytes }] of held.entries()) {
     freedBytes += segment.bytes;
     copiedBytes += bytes;
-    const isCheap = doneBytes + copiedBytes <= CHEAP_BYTES && segment.endOffset > (held[position - 1]?.segment.endOffset ?? replica.log.startOffset);
+    const isCheap = doneBytes + copiedBytes <= CHEAP_BYTES && segment.endOffset > (held[position - 1]?.segment.endOffset ?? wholeLogOf(replica).startOffset);
     if (!isCheap && GAIN_MIN * copiedBytes > freedBytes) continue;
     if (copiedBytes > OVERDRAFT_BYTES) local.checkRoom(at, copiedBytes, replica);
     for (const { indexes } of held.slice(done, position + 1)) await carry(store, indexes);

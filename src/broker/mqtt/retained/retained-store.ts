@@ -9,6 +9,7 @@ import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
 import { ByteWriter } from "../../formats/bytes.js";
 import { corruptEntry } from "../../formats/corrupt-entry.js";
 import { PartitionState } from "../../partition/partition-state.js";
+import { historyOf } from "../../tiers/state/history-of.js";
 import { findRows } from "./find-rows.js";
 import type { LocalRetained } from "./local-retained.js";
 import type { Row } from "./name-table.js";
@@ -145,7 +146,7 @@ export class RetainedStore {
 
   /** Returns the body of an entry, or undefined if the log no longer has it. */
   async entry(index: number): Promise<Buffer | undefined> {
-    const { log } = this.replica;
+    const log = historyOf(this.replica);
     try {
       const [frame] = await withSlot(this.#reads, () => log.read(logIndex(index), logIndex(index), 0));
       if (frame?.kind !== EntryKind.retainedMessages) throw corruptEntry(`entry ${index} has no retained messages`);

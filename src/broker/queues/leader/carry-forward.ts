@@ -4,6 +4,7 @@ import { KIB, MIB } from "../../../base/limits.js";
 import { flowLinkBytes } from "../../../base/queues/flow-link.js";
 import { EntryKind } from "../../../replica/replica-ports.js";
 import type { SegmentInfo } from "../../../storage/log.js";
+import { wholeLogOf } from "../../tiers/state/whole-log.js";
 import { type CarriedRecord, encodeCarried } from "../state/carried-entry.js";
 import type { LedQueuePartition } from "./led-partition.js";
 import { PAGES_PER_STEP } from "./sweeper.js";
@@ -81,7 +82,7 @@ function lastWorthwhile(partition: LedQueuePartition, expired: readonly SegmentI
   const { replica, state } = partition;
   const first = state.firstNeededOffset(replica.logStartOffset);
   let worthwhile: SegmentInfo | undefined;
-  let previous = { offset: Math.min(replica.log.startOffset, replica.logStartOffset), index: 0 };
+  let previous = { offset: Math.min(wholeLogOf(replica).startOffset, replica.logStartOffset), index: 0 };
   let deletedBytes = 0;
   let copiedBytes = 0;
   for (const segment of expired) {

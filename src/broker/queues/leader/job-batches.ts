@@ -6,6 +6,7 @@ import { servedBytesMaxOf } from "../../../base/topics/size-limits.js";
 import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
 import { compactedFrames } from "../../compaction/compacted-frames.js";
 import { compactedOffset } from "../../readable-range.js";
+import { historyOf } from "../../tiers/state/history-of.js";
 import type { QueueServices } from "../queue-services.js";
 import type { QueueState } from "../state/queue-state.js";
 import { BatchList } from "./batch-list.js";
@@ -131,7 +132,7 @@ export class JobBatches {
   }
 
   async #readLog(offset: number): Promise<JobBatch | undefined> {
-    const { log } = this.#replica;
+    const log = historyOf(this.#replica);
     const index = await log.indexOfOffset(toOffset(offset));
     const bytesMax = this.#readAhead.bytesAt(index);
     const frames = await log.read(index, this.#replica.appliedIndex, bytesMax);
@@ -188,7 +189,7 @@ export class JobBatches {
   async #readPiece(offset: number): Promise<JobBatch | undefined> {
     const piece = this.#state.pieceOf(offset);
     if (piece === undefined) return undefined;
-    const [frame] = await this.#replica.log.read(logIndex(piece.index), logIndex(piece.index), 0);
+    const [frame] = await historyOf(this.#replica).read(logIndex(piece.index), logIndex(piece.index), 0);
     if (frame?.kind !== EntryKind.carriedRecords) throw new QuireError("LOG_CORRUPT", `entry ${piece.index} does not contain the carried record ${offset}`);
     return this.#keep(new CarriedBatch(frame, piece, this.#services.records));
   }
