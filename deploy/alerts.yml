@@ -396,6 +396,50 @@ groups:
           effect: Consumers do not get these messages. A partition that fills up with them refuses new transactional messages.
           first_step: Run `quire half-message list TOPIC --state dead`, look up each outcome in the producer's database, and commit or discard the message.
 
+  - name: quire-tiers
+    interval: 5s
+    rules:
+      - alert: QuireStoreDamaged
+        expr: max by (cluster, instance) (quire_tier_damaged_objects) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Broker {{ $labels.instance }} has found damaged objects in the store
+          cause: Objects were changed or deleted, for example by a lifecycle rule of the bucket, and no broker has repaired them.
+          effect: Readers stop at the records of these objects.
+          first_step: Run `quire top`, which names the objects, and restore them from a version or copy of the bucket.
+
+      - alert: QuireStoreMissing
+        expr: max by (cluster, instance) (quire_tier_store_missing) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: Broker {{ $labels.instance }} leads tiered partitions without an object store
+          cause: The broker was started without `tiering.store`.
+          effect: It neither uploads records nor serves their history.
+          first_step: Set `tiering.store` as on the other brokers, and restart it.
+
+      - alert: QuireStoreFailing
+        expr: max by (cluster) (quire_tier_failing_seconds) > 60
+        labels:
+          severity: warning
+        annotations:
+          summary: Uploads to the object store have failed for {{ $value | humanizeDuration }}
+          cause: The store is down or unreachable, or refuses the credentials.
+          effect: New records stay on the disks, which fill up. History may be unreadable.
+          first_step: Run `quire doctor` with the settings of a broker.
+
+      - alert: QuireStoreBehind
+        expr: max by (cluster, topic) (quire_tier_upload_overdue_seconds) > 600 unless on (cluster) quire_tier_failing_seconds > 60
+        labels:
+          severity: warning
+        annotations:
+          summary: The uploads of topic {{ $labels.topic }} are {{ $value | humanizeDuration }} late
+          cause: The store is slower than the producers, or a transaction stays open.
+          effect: The records stay on the disks, and the store lacks them if the cluster is lost.
+          first_step: Compare the bandwidth to the store with the topic's traffic, and run `quire transaction list`.
+
   - name: quire-mqtt
     interval: 5s
     rules:

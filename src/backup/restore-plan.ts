@@ -8,6 +8,7 @@ import { AMQP_LEVEL, FILTERS_LEVEL, JOB_FEATURES_LEVEL, KAFKA_LEVEL, MQTT_LEVEL,
 import { checkTopicName } from "../base/names.js";
 import { RESTORE_ORIGIN_PREFIX } from "../base/records/copied-batch.js";
 import { jobFeaturesNotEnabled } from "../base/refusals.js";
+import { isTieringRefused, withActiveTiering, withoutTiering } from "../base/topics/tiering.js";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../client/index.js";
 import type { Destination } from "./destination.js";
 import { sha256 } from "./document.js";
@@ -84,9 +85,9 @@ export async function planRestore(quire: Quire, destination: Destination, point:
     const origin = RESTORE_ORIGIN_PREFIX + sha256(Buffer.from(`${chosen.topicId} ${point.backup} ${point.laterBackup} ${point.timeMs}`)).slice(0, 32);
     const isOrdinary = !choices.groups || name !== chosen.name;
     const amqpQueue = isOrdinary ? chosen.amqpQueues?.find(({ ownsTopic }) => ownsTopic) : undefined;
-    const options = topicOptions({ ...chosen, settings: settingsForCopy({ ...chosen, amqpQueue }) }, choices.replicasMax);
+    const wanted = topicOptions({ ...chosen, settings: withActiveTiering(settingsForCopy({ ...chosen, amqpQueue })) }, choices.replicasMax);
     const found = existing.get(name);
-    if (found === undefined) await checkCreation(quire, name, options);
+    const options = found === undefined ? await checkCreation(quire, name, wanted) : wanted;
     const { action, ends, milestones } = found === undefined ? MISSING : await inspect(quire, found, chosen, origin);
     const source = choices.groups && !milestones.includes(Milestone.groups) ? chosen : withoutGroups(chosen);
     if (ends.some((end) => end > 0)) await checkQueues(quire, name, source);
@@ -106,7 +107,7 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   const halfFiles = topics.flatMap(({ source }) => halfFilesOf(source));
   if (halfFiles.length > 0) await checkLevel(quire, ROCKETMQ_LEVEL, "the backup has half messages, which need");
   for (const file of halfFiles) checkFile(halfKey(file), file);
-  const warnings = cutFlowWarnings(sources);
+  const warnings = [...cutFlowWarnings(sources), ...untieredWarnings(topics)];
   const needsAccess = choices.access && choices.topics.length === 0 && !topics.some(({ milestones }) => milestones.includes(Milestone.access));
   const amqp = await amqpToRestore(quire, point, topics, choices);
   const mqtt = choices.groups ? await mqttToRestore(quire, point, topics) : undefined;
@@ -179,10 +180,18 @@ function checkChunks(checkFile: CheckFile, topics: readonly TopicPoint[]): void 
   }
 }
 
-async function checkCreation(quire: Quire, name: string, options: PlannedTopic["options"]): Promise<void> {
+const untieredWarnings = (topics: readonly PlannedTopic[]): string[] =>
+  topics
+    .filter(({ source, options }) => source.settings.tiered === true && options.settings?.tiered !== true)
+    .map(({ name }) => `topic ${name} was tiered, but this cluster has no object store, so its disks must hold the whole history`);
+
+/** Returns the options that the cluster accepts. */
+async function checkCreation(quire: Quire, name: string, options: PlannedTopic["options"]): Promise<PlannedTopic["options"]> {
   try {
     await quire.topic(name).create({ ...options, validateOnly: true });
+    return options;
   } catch (thrown) {
+    if (isTieringRefused(options.settings, thrown)) return await checkCreation(quire, name, { ...options, settings: withoutTiering(options.settings ?? {}) });
     if (!(thrown instanceof QuireError && thrown.reason === "NOT_ENOUGH_BROKERS")) throw thrown;
     const { details } = thrown;
     const message = `topic ${name} has ${options.replicas} replicas, and the cluster has room for ${details["brokers"]}; add brokers, or use --replicas ${details["brokers"]}`;

@@ -72,6 +72,7 @@ export type {
   TopicStatistics,
   Traffic,
 } from "./admin/statistics-description.js";
+export type { StoreStatistics, TierStatistics } from "./admin/tier-statistics.js";
 export type {
   CreateTopicOptions,
   DescribeTopicOptions,

@@ -17,6 +17,9 @@ export interface BalancerSettings {
 }
 export const BALANCER_DEFAULTS: BalancerSettings = { periodMs: 3_000, stableMs: 8_000, transfersMax: 50, retryMsMin: 10_000, retryMsMax: 300_000 };
 
+/** After this time, a new replica has the records that most consumers read, and an even load matters more. */
+const SHORT_LOG_MS = 600_000;
+
 /** A partition whose leader is not its preferred broker. */
 export interface Misplaced {
   readonly at: TopicPartition;
@@ -26,7 +29,7 @@ export interface Misplaced {
   readonly ledForMs: number;
   /** Undefined while the preferred broker is not connected. */
   readonly preferredAliveForMs: number | undefined;
-  /** The rest of the pause after a failed transfer; 0 or less if the pause is over. Infinity while the preferred broker's disk has no room for records. */
+  /** The rest of the pause after a failed transfer, or for a short log; 0 or less if the pause is over. Infinity while the preferred broker's disk has no room for records. */
   readonly holdMs: number;
 }
 
@@ -55,6 +58,8 @@ export interface LeaderBalancerOptions {
   readonly transfer: (leader: NodeId, at: TopicPartition, to: NodeId) => Promise<void>;
   /** Whether a broker's disk has room for records. A broker without room would refuse them, so it should not lead. */
   readonly hasRoom: (broker: NodeId) => boolean;
+  /** Whether the preferred broker has much less of a tiered topic on its disk than the leader, so that it would serve recent records from the store. */
+  readonly hasShortLog?: (topic: string, brokers: Pick<Misplaced, "leader" | "preferred">) => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly settings?: BalancerSettings;
@@ -68,6 +73,7 @@ export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
   readonly #settings: BalancerSettings;
   readonly #failures = new Map<ReplicaSetId, { readonly delayMs: number; readonly untilMs: number }>();
+  readonly #shortSinceMs = new Map<ReplicaSetId, number>();
   readonly #unwatch: () => void;
   #timer: Timer | undefined;
   #busy = false;
@@ -101,7 +107,7 @@ export class LeaderBalancer {
 
   async #check(): Promise<boolean> {
     const { view, transfer, logger, clock } = this.#options;
-    for (const id of this.#failures.keys()) if (!view.misplaced().has(id)) this.#failures.delete(id);
+    for (const notes of [this.#failures, this.#shortSinceMs]) for (const id of notes.keys()) if (!view.misplaced().has(id)) notes.delete(id);
     if (view.controller !== view.self) return false;
     const { transfers, checkAgain } = planTransfers(this.#misplaced(), this.#settings);
     for (const { at, leader, preferred, replicaSetId } of transfers) {
@@ -118,6 +124,14 @@ export class LeaderBalancer {
     return checkAgain || transfers.length > 0;
   }
 
+  #shortUntilMs(id: ReplicaSetId, topic: string, brokers: Pick<Misplaced, "leader" | "preferred">): number {
+    const { clock, hasRoom, hasShortLog } = this.#options;
+    if (hasShortLog?.(topic, brokers) !== true || !hasRoom(brokers.leader)) return 0;
+    const sinceMs = this.#shortSinceMs.get(id) ?? clock.monotonicMs();
+    this.#shortSinceMs.set(id, sinceMs);
+    return sinceMs + SHORT_LOG_MS;
+  }
+
   *#misplaced(): Iterable<Misplaced> {
     const { view, clock, hasRoom } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -127,6 +141,7 @@ export class LeaderBalancer {
       const leader = view.leader(replicaSetId)?.nodeId;
       if (found === undefined || preferred === undefined || leader === undefined) continue;
       if (view.broker(preferred)?.state !== undefined) continue;
+      const untilMs = Math.max(this.#failures.get(replicaSetId)?.untilMs ?? nowMs, this.#shortUntilMs(replicaSetId, found.topic.name, { leader, preferred }));
       yield {
         at: { topic: found.topic.name, partition: found.partition.partition },
         replicaSetId,
@@ -134,7 +149,7 @@ export class LeaderBalancer {
         preferred,
         ledForMs: view.ledForMs(replicaSetId),
         preferredAliveForMs: view.aliveForMs(preferred),
-        holdMs: hasRoom(preferred) ? (this.#failures.get(replicaSetId)?.untilMs ?? nowMs) - nowMs : Number.POSITIVE_INFINITY,
+        holdMs: hasRoom(preferred) ? untilMs - nowMs : Number.POSITIVE_INFINITY,
       };
     }
   }

@@ -225,6 +225,11 @@ export const settings = {
     ...topicBounds.retentionBytes,
     doc: "Size above which a partition of a new topic deletes its oldest records. 0: no limit.",
   }),
+  "topics.localRetentionMs": duration({
+    default: 0,
+    ...topicBounds.localRetentionMs,
+    doc: "With `tiering.store`, makes new topics tiered, and keeps their records on the disks for this time. 0: new topics are not tiered.",
+  }),
   "topics.segmentBytes": bytes({
     default: 128 * MIB,
     ...topicBounds.segmentBytes,

@@ -1,10 +1,25 @@
 /** Creates the copy of a topic, and keeps its partitions and settings like those of the source. */
+import { isTieringRefused, withActiveTiering, withoutTiering } from "../base/topics/tiering.js";
 import type { Topic, TopicDescription, TopicSettings } from "../client/index.js";
 import { at, hasReason, type MirrorContext } from "./mirror-context.js";
 import type { SourceTopic } from "./mirror-source.js";
 
+export const NOT_TIERED = "the target has no object store, so the copy keeps the whole history on its disks";
+
+/** Creates the copy. It is tiered like the source if the target has a store. */
+export async function createCopy(context: MirrorContext, source: SourceTopic, copy: Topic<unknown>): Promise<TopicDescription> {
+  try {
+    return await createReplicated(context, { ...source, settings: withActiveTiering(source.settings) }, copy);
+  } catch (thrown) {
+    if (!isTieringRefused(source.settings, thrown)) throw thrown;
+  }
+  const created = await createReplicated(context, { ...source, settings: withoutTiering(source.settings) }, copy);
+  context.findings.notice(source.name, NOT_TIERED);
+  return created;
+}
+
 /** Creates the copy with the replicas and quorums of the source, or with the defaults of a target that has too few brokers for them. */
-export async function createCopy({ findings }: MirrorContext, source: SourceTopic, copy: Topic<unknown>): Promise<TopicDescription> {
+async function createReplicated({ findings }: MirrorContext, source: SourceTopic, copy: Topic<unknown>): Promise<TopicDescription> {
   const { partitions, settings, replicas, writeQuorum, readQuorum } = source;
   const options = { partitions, settings, ifNotExists: true };
   const quorums = writeQuorum === undefined || readQuorum === undefined ? {} : { writeQuorum, readQuorum };
@@ -20,6 +35,7 @@ export async function createCopy({ findings }: MirrorContext, source: SourceTopi
 
 /** Returns the settings of the source that the copy does not have. Undefined if there are none. */
 export function changedSettings(source: TopicSettings, copy: TopicSettings): TopicSettings | undefined {
-  const changed = Object.entries(source).filter(([name, value]) => copy[name as keyof TopicSettings] !== value);
+  const wanted = { ...withActiveTiering(source), ...(source.tiered === false && copy.tiered === true && { tiered: false }) };
+  const changed = Object.entries(wanted).filter(([name, value]) => copy[name as keyof TopicSettings] !== value);
   return changed.length === 0 ? undefined : Object.fromEntries(changed);
 }

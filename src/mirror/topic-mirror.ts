@@ -1,10 +1,11 @@
 import { QuireError } from "../base/errors.js";
+import { isTieringRefused, withoutTiering } from "../base/topics/tiering.js";
 import type { TopicDescription } from "../client/index.js";
 import { DetailsMirror } from "./details-mirror.js";
 import { at, hasReason, type MirrorContext } from "./mirror-context.js";
 import type { SourceTopic } from "./mirror-source.js";
 import { PartitionMirror } from "./partition-mirror.js";
-import { changedSettings } from "./target-topic.js";
+import { changedSettings, NOT_TIERED } from "./target-topic.js";
 
 /** The number of partitions that are opened at the same time. */
 const OPENED_AT_ONCE = 32;
@@ -21,7 +22,9 @@ export class TopicMirror {
   readonly #stop = new AbortController();
   #halted: QuireError | undefined;
 
-  /** @param origins the origins of the source, if it is a copy itself */
+  /** @param origins the origins of the source, if it is a copy itself */ /** Keeps every round from repeating a request that the target refuses. */
+  #lacksStore = false;
+
   constructor(context: MirrorContext, source: SourceTopic, copy: TopicDescription, origins: readonly string[]) {
     this.source = source;
     this.copy = copy;
@@ -48,10 +51,22 @@ export class TopicMirror {
     await this.#open(Math.min(source.partitions, copy.partitions));
     if (source.partitions > copy.partitions) await at("target", target.topic(copy.name).update({ partitions: source.partitions }));
     await this.#open(source.partitions);
-    const settings = followsSettings ? changedSettings(source.settings, copy.settings) : undefined;
-    if (settings !== undefined) await at("target", target.topic(copy.name).update({ settings }));
+    if (followsSettings) await this.#followSettings(source, copy);
     // A partition may have found another writer meanwhile.
     if (this.#halted !== undefined) throw this.#halted;
+  }
+
+  async #followSettings(source: SourceTopic, copy: TopicDescription): Promise<void> {
+    const { target, findings } = this.#context;
+    const settings = changedSettings(this.#lacksStore ? withoutTiering(source.settings) : source.settings, copy.settings);
+    try {
+      if (settings !== undefined) await at("target", target.topic(copy.name).update({ settings }));
+    } catch (thrown) {
+      if (!isTieringRefused(settings, thrown)) throw thrown;
+      this.#lacksStore = true;
+      findings.notice(source.name, NOT_TIERED);
+      await this.#followSettings(source, copy);
+    }
   }
 
   stop(): void {

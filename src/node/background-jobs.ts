@@ -20,6 +20,7 @@ import type { LocalReplicaManager } from "../replica/replica-manager.js";
 import { FormerExpiry } from "../routing/mqtt/mappings/former-expiry.js";
 import type { Routing } from "../routing/routing.js";
 import { transferLeader } from "../routing/topics.js";
+import { hasShortLog } from "../statistics/has-short-log.js";
 import type { Snapshot } from "../statistics/snapshot.js";
 import { advertisedBy } from "./addresses.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -103,9 +104,10 @@ function createBrokerStateJobs({ ports, logger }: BrokerContext, { view, metadat
 }
 
 /** Creates the job that moves leaderships back to the preferred brokers of their partitions. */
-function createLeaderBalancer({ ports, logger }: BrokerContext, { view, routing, hasRoomAt }: BackgroundJobsParts): LeaderBalancer {
+function createLeaderBalancer({ ports, logger }: BrokerContext, { view, routing, statistics, hasRoomAt }: BackgroundJobsParts): LeaderBalancer {
   return new LeaderBalancer({
     view,
+    hasShortLog: (topic, brokers) => view.topic(topic)?.settings.tiered !== undefined && hasShortLog(statistics.cluster.latest()?.snapshot, topic, brokers),
     transfer: (_leader, at, to) => transferLeader(routing, at, to, ownCall(countdown(ports.clock, TRANSFER_MS_MAX))),
     hasRoom: hasRoomAt,
     clock: ports.clock,

@@ -79,7 +79,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const relayStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
   const routing = createRequestRouting(context, { view, replicas, controlPlane, dataPlane, coordinator, peerStreams, relayStreams });
   observer?.routed?.(routing);
-  const statistics = createStatistics(context, { view, replicas, dataPlane, routing, clientServer: () => clientServer });
+  const statistics = createStatistics(context, { view, replicas, dataPlane, routing, tiers, clientServer: () => clientServer });
   const guards = createClientGuards(context, routing);
   const clientServer: PublicServer = createClientServer(context, { routing, tunnelStreams, controlPlane, statistics, ...guards });
   addPartitionGauges(metrics, { view, replicas });

@@ -59,7 +59,13 @@ export function createControlPlane(context: BrokerContext, { view, metadata, rep
   const moveReporter = new MoveReporter(replicas, clock);
   const reportMoves = askForMoveReports({ view, local: moveReporter, peerClient });
   const options = { view, machine: metadata, host: replicas, reportMoves, hasRoom: hasRoomAt, clock, logger: logger.child({ part: "controller" }) };
-  const controller = createController({ ...options, topicDefaults, hasStore: config.tiering.store !== "", random });
+  const controller = createController({
+    ...options,
+    topicDefaults,
+    hasStore: config.tiering.store !== "",
+    localRetentionMs: config.topics.localRetentionMs,
+    random,
+  });
   return {
     reconciler,
     controller,

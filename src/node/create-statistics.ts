@@ -4,6 +4,7 @@ import type { NodeId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import type { LocalDataPlane } from "../broker/data-plane.js";
 import { reportOf } from "../broker/queues/queue-report.js";
+import type { LocalTiers } from "../broker/tiers/local-tiers.js";
 import type { LocalView } from "../cluster/local-view.js";
 import { exposureOf } from "../config/exposure.js";
 import type { OwnStatistics } from "../links/peer-handlers.js";
@@ -22,6 +23,7 @@ import { QueueMeter } from "../statistics/queue-meter.js";
 import { ResourceMeter } from "../statistics/resource-meter.js";
 import type { Snapshot } from "../statistics/snapshot.js";
 import { Statistics } from "../statistics/statistics.js";
+import type { MeasuredStore } from "../statistics/tier-meter.js";
 import { TrafficRates } from "../statistics/traffic-rates.js";
 import type { BrokerContext } from "./broker-context.js";
 import { release } from "./release.js";
@@ -31,6 +33,7 @@ interface StatisticsParts {
   readonly replicas: LocalReplicaManager;
   readonly dataPlane: LocalDataPlane;
   readonly routing: Routing;
+  readonly tiers: LocalTiers | undefined;
   /** A function, because the server for clients depends on the statistics and is created after them. */
   readonly clientServer: () => PublicServer;
 }
@@ -52,7 +55,7 @@ const REPORT_MS_MAX = 1_000;
 /** The time limit for the answers of the leaders about the lag of Kafka's groups. */
 const LAGS_MS_MAX = 2_000;
 
-export function createStatistics(context: BrokerContext, { view, replicas, dataPlane, routing, clientServer }: StatisticsParts): BrokerStatistics {
+export function createStatistics(context: BrokerContext, { view, replicas, dataPlane, routing, tiers, clientServer }: StatisticsParts): BrokerStatistics {
   const { config, disk, ports, peerClient, httpAddress, durations } = context;
   const { clock, processUsage } = ports;
   const all = (): ReturnType<LocalReplicaManager["all"]> => replicas.all();
@@ -68,6 +71,7 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
     heldSchedules: () => dataPlane.queues.heldSchedules,
     mqtt: () => routing.mqtt.operator.local.report(),
     halfMessages: () => dataPlane.halfMessages.report(),
+    store: tiers && measureStore(context, tiers),
     incomplete: new IncompleteReplicas(view, clock),
     followerDelays: durations.followerDelays,
     resources,
@@ -109,6 +113,19 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
       clock,
     });
   return { own, cluster, forPeers, resources, startRecorder };
+}
+
+/** Also registers the metrics of the cache. */
+function measureStore({ config, metrics }: BrokerContext, tiers: LocalTiers): MeasuredStore {
+  const { reader, services } = tiers;
+  metrics.total("quire_tier_cache_hits_total", (each) => each(reader.counts.hits, {}));
+  metrics.total("quire_tier_cache_misses_total", (each) => each(reader.counts.misses, {}));
+  metrics.gauge("quire_tier_cache_bytes", (each) => each(reader.cache.bytes, {}));
+  return {
+    reportOf: (replica) => tiers.reportOf(replica),
+    counts: () => ({ requests: 0, failedRequests: 0, ...services.store.counts, cacheHits: reader.counts.hits, cacheMisses: reader.counts.misses }),
+    uploadAfterMs: config.tiering.uploadAfterMs,
+  };
 }
 
 function lagsAt(routing: Routing, offsets: readonly CommittedAt[]): ReturnType<KafkaGroupLagsOptions["lagsAt"]> {

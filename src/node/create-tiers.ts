@@ -2,6 +2,7 @@ import { LocalTiers } from "../broker/tiers/local-tiers.js";
 import type { LocalView } from "../cluster/local-view.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
 import type { BrokerContext } from "./broker-context.js";
+import { countedStore } from "./counted-store.js";
 
 const PERIOD_MS_MAX = 1_000;
 
@@ -11,9 +12,10 @@ interface TiersParts {
 }
 
 /** Returns undefined for a broker without a store. */
-export function createTiers({ config, ports, disk, logger }: BrokerContext, { view, replicas }: TiersParts): LocalTiers | undefined {
-  const store = config.tiering.store === "" ? undefined : ports.openTierStore?.(config);
-  if (store === undefined) return undefined;
+export function createTiers({ config, ports, disk, metrics, logger }: BrokerContext, { view, replicas }: TiersParts): LocalTiers | undefined {
+  const opened = config.tiering.store === "" ? undefined : ports.openTierStore?.(config);
+  if (opened === undefined) return undefined;
+  const store = countedStore(opened, metrics);
   return new LocalTiers({
     store,
     claim: { generation: () => Promise.resolve(1) },

@@ -78,6 +78,7 @@ async function createKafkaListener(parts: ListenerParts, { config }: BrokerConte
       batchBytesMax: config.produce.batchBytesMax,
       autoCreateTopics: config.kafka.autoCreateTopics,
       topicDefaults: topicDefaultsOf(config),
+      hasStore: config.tiering.store !== "",
       dataFolder: resolve(config.dataFolder),
     },
     logBytesOf: (replicaSetId) => replicas.get(replicaSetId)?.log.bytes,

@@ -6,6 +6,7 @@ import type { MadeReport } from "../statistics/broker-reporter.js";
 import { severities } from "../statistics/problems/problem.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 import { addQueueMetrics } from "./queue-metrics.js";
+import { addUploadGauges } from "./upload-gauges.js";
 
 interface StatisticsGaugesParts {
   readonly view: ClusterView;
@@ -31,6 +32,7 @@ export function addStatisticsGauges(metrics: Metrics, { view, traffic, statistic
   const report = (): BrokerReport | undefined => statistics.own.latest()?.report;
   addTopicMetrics(metrics, { view, traffic, report });
   addDiskGauges(metrics, report);
+  addUploadGauges(metrics, report);
   addQueueMetrics(metrics, () => statistics.own.latest()?.queues ?? []);
   addLagGauges(metrics, "quire_group", () => statistics.own.latest()?.lags, clock);
   addLagGauges(metrics, "quire_kafka_group", () => kafkaLagsOf(statistics.own.latest()), clock);

@@ -4,7 +4,7 @@ import { LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../base/feat
 import type { NodeId, Offset } from "../base/ids.js";
 import { compactionNotEnabled, largeRecordsNotEnabled, metadataNotRead, tiersNotEnabled, topicNotFound } from "../base/refusals.js";
 import { usesCompaction } from "../base/topics/cleanup.js";
-import { usesTiering } from "../base/topics/tiering.js";
+import { turnsTieringOn } from "../base/topics/tiering.js";
 import type { ClusterView, PartitionInfo, PartitionLeader, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../cluster/view.js";
 import { awaitBrokers } from "./await-brokers.js";
 import { awaitView } from "./await-view.js";
@@ -129,7 +129,7 @@ export function checkReady(view: ClusterView): void {
 /** A controller of an earlier release would ignore newer settings. Retention would then delete the records of a compacted topic. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
 function checkControllerKnows(view: ClusterView, settings: TopicRequest["settings"]): void {
   if (usesCompaction(settings) && !allSupport(view, OPERATIONS_LEVEL)) throw compactionNotEnabled(view.featureLevel);
-  if (usesTiering(settings) && !allSupport(view, TIERS_LEVEL)) throw tiersNotEnabled(view.featureLevel);
+  if (turnsTieringOn(settings) && !allSupport(view, TIERS_LEVEL)) throw tiersNotEnabled(view.featureLevel);
   if (settings?.recordBytesMax !== undefined && !allSupport(view, LARGE_RECORDS_LEVEL)) throw largeRecordsNotEnabled(view.featureLevel);
 }
 

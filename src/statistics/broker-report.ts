@@ -4,8 +4,10 @@
  */
 
 import type { MqttReport } from "../base/mqtt/losses.js";
+import type { TierSizes } from "../base/topics/tier-sums.js";
 import type { HeldSchedule } from "../broker/queues/queues-port.js";
 import type { HalfMessageCount } from "./half-message-counts.js";
+import type { StoreReport } from "./tier-meter.js";
 import type { Traffic } from "./traffic.js";
 
 /** The resources that a broker uses. */
@@ -63,6 +65,8 @@ export interface BrokerReport extends ResourceReport, SecurityReport {
   readonly mqtt?: MqttReport | null;
   /** The half messages in the partitions that the broker leads, by topic. */
   readonly halfMessages?: readonly HalfMessageCount[];
+  /** Null if the broker has no object store. */
+  readonly store?: StoreReport | null;
   /** All other brokers, as the replication to them shows. */
   readonly followers: readonly FollowerReport[];
 }
@@ -83,6 +87,8 @@ export interface TopicReport extends Traffic {
   readonly leaders: number;
   /** The size of the partitions that the broker leads. */
   readonly ledBytes: number;
+  /** What the object store has of these partitions. */
+  readonly tier?: TierSizes | null;
   /** The size of all replicas on the broker. */
   readonly logBytes: number;
   /** The number of partitions that the broker leads and of which another replica lacks records, although all their brokers are connected. */
@@ -146,6 +152,7 @@ export interface QueueGroupReport {
 export interface PartitionReport extends Traffic {
   readonly partition: number;
   readonly logBytes: number;
+  readonly tier?: TierSizes | null;
   readonly logStartOffset: number;
   readonly highWatermark: number;
   /** Node ids of the connected brokers whose replicas lack records. */

@@ -3,6 +3,7 @@ import type { NodeId } from "../base/ids.js";
 import type { MqttReport } from "../base/mqtt/losses.js";
 import type { Clock } from "../base/ports.js";
 import { isInternalTopic } from "../base/topics/coordinator-topic.js";
+import { sumTiers } from "../base/topics/tier-sums.js";
 import { runSliced, type Sliced } from "../broker/groups/sliced.js";
 import type { HeldSchedule } from "../broker/queues/queues-port.js";
 import { earliestOffset } from "../broker/readable-range.js";
@@ -16,6 +17,7 @@ import type { IncompleteReplicas } from "./incomplete-replicas.js";
 import { type KafkaGroupLags, type MeasuredKafkaLags, NO_KAFKA_LAGS } from "./kafka-group-lags.js";
 import type { MeasuredQueue, QueueMeter } from "./queue-meter.js";
 import type { ResourceMeter } from "./resource-meter.js";
+import { type MeasuredStore, TierMeter } from "./tier-meter.js";
 import { TrafficSum } from "./traffic.js";
 import type { TrafficRates } from "./traffic-rates.js";
 
@@ -29,6 +31,7 @@ export interface BrokerReporterOptions {
   readonly heldSchedules?: () => readonly HeldSchedule[];
   readonly mqtt?: () => MqttReport;
   readonly halfMessages?: () => readonly HalfMessageCount[];
+  readonly store?: MeasuredStore | undefined;
   readonly incomplete: IncompleteReplicas;
   readonly followerDelays: FollowerDelays;
   readonly resources: ResourceMeter;
@@ -68,6 +71,10 @@ interface OwnReplicas {
 
 type TopicRow = TrafficSum & { -readonly [Key in keyof TopicReport]: TopicReport[Key] };
 
+function addTier(row: TopicRow, tier: TopicReport["tier"]): void {
+  if (tier) row.tier = sumTiers([row, { tier }]) ?? null;
+}
+
 /** Reports the statistics of this broker. All requests share one report. */
 export class BrokerReporter {
   readonly #options: BrokerReporterOptions;
@@ -96,12 +103,16 @@ export class BrokerReporter {
   partitions({ topic, first, count }: PartitionsQuery): PartitionReport[] {
     const { view, replicas, rates, incomplete } = this.#options;
     rates.update();
-    const selected = view.topic(topic)?.assignments.slice(first, first + count) ?? [];
-    return selected.flatMap((info) => {
+    const found = view.topic(topic);
+    if (found === undefined) return [];
+    const tiers = new TierMeter(this.#options.store);
+    return found.assignments.slice(first, first + count).flatMap((info) => {
       const replica = replicas.get(info.replicaSetId);
       if (replica?.serving !== true) return [];
+      const tier = tiers.measure(replica, found, info.partition);
       return {
         ...rates.of(info.replicaSetId),
+        ...(tier && { tier }),
         partition: info.partition,
         logBytes: replica.log.bytes,
         logStartOffset: earliestOffset(replica),
@@ -133,7 +144,8 @@ export class BrokerReporter {
     if (!view.ready) throw new QuireError("NOT_READY", "this broker has not read the cluster's metadata yet", { retryAfterMs: 500 });
     rates.update();
     followerDelays.update();
-    const { topics, followers, count } = await runSliced(clock, this.#replicas());
+    const tiers = new TierMeter(this.#options.store);
+    const { topics, followers, count } = await runSliced(clock, this.#replicas(tiers));
     const [measured, queues, kafkaLags = NO_KAFKA_LAGS] = await Promise.all([
       lags.measure(),
       this.#options.queues.measure(),
@@ -159,13 +171,14 @@ export class BrokerReporter {
       heldSchedules: this.#options.heldSchedules?.().slice(0, HELD_SCHEDULES_MAX) ?? [],
       mqtt: this.#options.mqtt?.() ?? null,
       halfMessages: countsByTopic(this.#options.halfMessages?.() ?? []),
+      store: tiers.report(),
       followers,
     };
     this.#latest = { report, lags: measured, kafkaLags, queues };
     return this.#latest;
   }
 
-  *#replicas(): Sliced<OwnReplicas> {
+  *#replicas(tiers: TierMeter): Sliced<OwnReplicas> {
     const { view, replicas, rates, incomplete, followerDelays } = this.#options;
     const rows = new Map<string, TopicRow>();
     const lacking = new Map<NodeId, number>();
@@ -187,6 +200,7 @@ export class BrokerReporter {
       if (replica.serving) {
         row.leaders += 1;
         row.ledBytes += bytes;
+        addTier(row, tiers.measure(replica, at.topic, at.partition.partition));
         const nodeIds = incomplete.of(replica, at.partition);
         // The snapshot adds the partitions with a broker that is down.
         if (nodeIds.length > 0 && at.partition.replicas.every(({ nodeId }) => view.isAlive(nodeId))) row.incomplete += 1;

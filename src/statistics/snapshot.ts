@@ -1,5 +1,6 @@
 import type { NodeId } from "../base/ids.js";
 import { COORDINATOR_TOPIC, isInternalTopic, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../base/topics/coordinator-topic.js";
+import { sumTiers, type TierSizes } from "../base/topics/tier-sums.js";
 import type { Sliced } from "../broker/groups/sliced.js";
 import type { GroupInfo } from "../cluster/group-info.js";
 import type { QueueGroupInfo } from "../cluster/queue-info.js";
@@ -28,6 +29,8 @@ export interface TopicState extends Placement {
   readonly traffic: Traffic | undefined;
   /** The size of the leaders' copies. Undefined while a leader does not report it. */
   readonly ledBytes: number | undefined;
+  /** What the object store has of the partitions whose leaders report. */
+  readonly tier?: TierSizes | undefined;
   /** The size of all replicas on the brokers that report. */
   readonly reportedBytes: number;
   /** Whether `reportedBytes` contains all replicas. */
@@ -175,6 +178,7 @@ function topicState(placement: Placement, reports: readonly TopicReport[], repor
     losses: placement.losses,
     traffic: isTrafficKnown ? sum(reports) : undefined,
     ledBytes: isTrafficKnown && leaderless === 0 ? total("ledBytes") : undefined,
+    tier: topic.settings.tiered === undefined ? undefined : sumTiers(reports),
     reportedBytes: total("logBytes"),
     isSizeKnown: [...holders].every((nodeId) => reported.has(nodeId)),
     underReplicated: Math.min(topic.partitions, degraded + incomplete),

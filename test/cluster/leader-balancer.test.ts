@@ -33,7 +33,7 @@ test("only stable leaderships move, up to the limit, and never to a broker that 
   assert.deepEqual(moved([misplaced(0), misplaced(1), misplaced(2)]), { partitions: [0, 1], checkAgain: true });
 });
 
-function setUp(answer: (to: number) => Promise<void>) {
+function setUp(answer: (to: number) => Promise<void>, hasShortLog = () => false) {
   const clock = new ManualClock();
   const machine = new MetadataMachine(founding(1, 2, 3));
   const view = new LocalView({ self: node(1), incarnation: "disk-1", machine, clock });
@@ -44,6 +44,7 @@ function setUp(answer: (to: number) => Promise<void>) {
     view,
     clock,
     logger: silentLogger,
+    hasShortLog,
     hasRoom: (broker) => !full.has(broker),
     transfer: async (leader, at, to) => {
       transfers.push(`${leader}: ${at.topic}/${at.partition} to ${to}`);
@@ -118,4 +119,18 @@ test("a failed transfer is tried again after growing pauses", async () => {
   assert.ok(transfers.length >= 4 && transfers.length <= 8, `${transfers.length} tries in ten minutes`);
   balancer.stop();
   assert.equal(clock.timers, 0);
+});
+
+test("a preferred broker with a short log leads only after ten minutes", async () => {
+  const { clock, view, transfers, leads, control } = setUp(
+    async () => leads(2, 1, 2),
+    () => true,
+  );
+  control();
+  for (const nodeId of [2, 3]) view.onPeerUp(node(nodeId), `disk-${nodeId}`, NEWEST_FEATURE_LEVEL);
+  leads(3, 1, 1);
+  await clock.advance(590_000);
+  assert.deepEqual(transfers, []);
+  await clock.advance(30_000);
+  assert.deepEqual(transfers, ["3: orders/0 to 2"]);
 });

@@ -27,6 +27,9 @@ const settings = {
   flush_interval_ms: 5,
   batch_bytes_max: 2 << 20,
   record_bytes_max: 1 << 20,
+  tiered: false,
+  local_retention_ms: 0,
+  local_retention_bytes: 0,
   ...compaction,
 };
 const at = { topic: TOPIC, partition: 0 };

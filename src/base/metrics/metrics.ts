@@ -1,6 +1,7 @@
 import { halfMessageMetrics } from "./half-message-metrics.js";
 import { mqttMetrics } from "./mqtt-metrics.js";
 import { rocketmqMetrics } from "./rocketmq-metrics.js";
+import { tierMetrics } from "./tier-metrics.js";
 import { topicMetrics } from "./topic-metrics.js";
 
 interface Metric {
@@ -243,6 +244,7 @@ export const metrics = {
     buckets: REQUEST_SECONDS,
     help: "How long a transaction held up the readers of a partition, from its first record to its end.",
   },
+  ...tierMetrics,
   ...halfMessageMetrics,
   quire_disk_size_bytes: {
     type: "gauge",

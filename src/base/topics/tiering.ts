@@ -1,3 +1,5 @@
+import { QuireError } from "../errors.js";
+
 /** The settings of a topic for tiered storage. Each is absent unless it was set. From feature level 9 on. */
 export interface TieringSettings {
   /** Whether new entries are uploaded. Uploaded ones stay readable in either case, until retention deletes them. */
@@ -11,11 +13,15 @@ export interface TieringSettings {
 export const turnsTieringOn = ({ tiered, localRetentionMs = 0, localRetentionBytes = 0 }: TieringSettings = {}): boolean =>
   tiered ?? (localRetentionMs > 0 || localRetentionBytes > 0);
 
-/** Whether a request needs `TIERS_LEVEL`. */
-export const usesTiering = ({ tiered = false, localRetentionMs = 0, localRetentionBytes = 0 }: TieringSettings = {}): boolean =>
-  tiered || localRetentionMs > 0 || localRetentionBytes > 0;
-
 export function withoutTiering<Settings extends TieringSettings>(settings: Settings): Omit<Settings, keyof TieringSettings> {
   const { tiered: _tiered, localRetentionMs: _ms, localRetentionBytes: _bytes, ...others } = settings;
   return others;
 }
+
+/** Returns the settings that create a topic like a described one. A local limit that is not in force would turn tiering on. */
+export const withActiveTiering = <Settings extends TieringSettings>(settings: Settings): Omit<Settings, keyof TieringSettings> & TieringSettings =>
+  settings.tiered === true ? settings : withoutTiering(settings);
+
+/** Whether a request may have failed only because the cluster has no store, or is too old for one. */
+export const isTieringRefused = (settings: TieringSettings | undefined, thrown: unknown): boolean =>
+  turnsTieringOn(settings) && thrown instanceof QuireError && (thrown.reason === "FEATURE_LEVEL_UNSUPPORTED" || thrown.details["setting"] === "tiered");

@@ -9,6 +9,8 @@ export interface TierStore {
   /** Lists the objects in and below a folder, in any order. */
   pages(folder: string): AsyncIterable<readonly { readonly key: string }[]>;
   delete(key: string): Promise<void>;
+  /** For the statistics, which cannot read metrics. */
+  readonly counts?: { readonly requests: number; readonly failedRequests: number };
 }
 
 /** Decides whether this cluster may change the store. */

@@ -10,6 +10,7 @@ import { command } from "../command-line/command.js";
 import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
 import { type DevConsole, startDevConsole } from "../local/dev-console.js";
 import { devListeners } from "../local/dev-listeners.js";
+import { prepareDevTiers, tiersHint } from "../local/dev-tiers.js";
 import { warningText } from "../local/warning-text.js";
 import { chosenListeners, listenerOptions } from "../options/listener-options.js";
 import { plural, print, printJson, printMessage, table } from "../output/print.js";
@@ -35,12 +36,14 @@ export const devCommand = command({
       requiresArg: true,
       describe: `First of three ports for RabbitMQ's management API; implies --amqp. Default: ${AMQP_MANAGEMENT.usualPort}, or free ports with --amqp-port-base`,
     },
+    tiered: { type: "boolean", default: false, describe: "Move the older records of new topics to a folder that stands in for S3" },
     json: { type: "boolean", default: false, describe: "Print the addresses as JSON when the cluster is ready, for programs" },
     verbose: { type: "boolean", default: false, describe: "Show the whole log of each broker, not only warnings and errors" },
   },
   examples: [
     ["$0 dev", "three brokers with their data in ./.quire"],
     ...listeners.map((row) => [`$0 dev --${row.name}`, `the same, for ${clientsOf(row)} too${row.dev === undefined ? "" : `; ${row.dev.effect}`}`] as const),
+    ["$0 dev --tiered", "the same, with tiered storage in ./.quire/store"],
     ["$0 dev --data /tmp/try --port-base 19701", "another cluster at the same time"],
   ],
   async run(args) {
@@ -59,13 +62,16 @@ export const devCommand = command({
         () => true,
       ));
     printMessage(`Starting ${BROKERS} brokers …`);
+    const tiers = prepareDevTiers(folder, args.tiered, process.env);
+    const listening = devListeners(served, process.env, managementPortBase);
     let devConsole: DevConsole | undefined;
     const cluster = await LocalCluster.start({
       folder,
       brokers: BROKERS,
       portBase,
       http: true,
-      ...devListeners(served, process.env, managementPortBase),
+      ...listening,
+      flags: [...(listening.flags ?? []), ...tiers.flags],
       onLine: (nodeId, line) => {
         const text = args.verbose ? line : warningText(line);
         if (text !== undefined) printMessage(`broker ${nodeId}: ${text}`);
@@ -82,7 +88,7 @@ export const devCommand = command({
       await Promise.race([untilClusterComplete(cluster.addresses, { brokers: BROKERS, timeoutMs: FORM_TIMEOUT_MS, signal: stop.signal }), stop.requested]);
       if (stop.signal.aborted) return;
       devConsole = await startDevConsole(cluster);
-      const report = args.json ? printReady : (ready: Ready): void => reportReady(ready, hasOtherDefault);
+      const report = args.json ? printReady : (ready: Ready): void => reportReady(ready, hasOtherDefault, args.tiered ? tiers.store : undefined);
       report({ cluster, served, folder, tookMs: systemClock.monotonicMs() - startMs, consoleUrl: devConsole.url });
       // The console can start the brokers again, even after all of them have ended.
       await stop.requested;
@@ -127,7 +133,7 @@ const printReady = ({ cluster, folder, consoleUrl }: Ready): void =>
     brokers: cluster.brokers.map(({ nodeId, address, pid }) => ({ nodeId, address, ...addressFields(cluster.listenersOf(nodeId)), pid })),
   });
 
-function reportReady({ cluster, served, folder, tookMs, consoleUrl }: Ready, hasOtherDefault: boolean): void {
+function reportReady({ cluster, served, folder, tookMs, consoleUrl }: Ready, hasOtherDefault: boolean, store: string | undefined): void {
   const [address = ""] = cluster.addresses;
   const flag = address.endsWith(`:${PORT_BASE}`) && !hasOtherDefault ? "" : ` --brokers ${address}`;
   print(`Quire is running: ${plural(cluster.brokers.length, "broker")}, ready after ${(tookMs / 1000).toFixed(1)} s.\n`);
@@ -139,6 +145,7 @@ function reportReady({ cluster, served, folder, tookMs, consoleUrl }: Ready, has
   quire consume numbers --count 10${flag}
   quire top${flag}
 `);
+  if (store !== undefined) print(tiersHint(store, flag));
   for (const listener of served) print(`${clientsOf(listener)} connect with ${listener.connectWith(cluster.listenerAddresses(listener.name))}\n`);
   const management = cluster.listenerAddresses(AMQP_MANAGEMENT.name).map((each) => `http://${each}/api/`);
   if (management.length > 0) print(`RabbitMQ's management API is at ${management.join(" ")}\n`);

@@ -1,5 +1,6 @@
 import { checkTopicName } from "../../base/names.js";
 import { command } from "../command-line/command.js";
+import { tieringNotes } from "../explain/tiering-notes.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { ifGiven, replicationOptions, topicSettingOptions, topicSettingsFrom } from "../options/topic-settings.js";
@@ -42,5 +43,6 @@ export const topicCreateCommand = command({
     const quorum = `N=${replicas} W=${writeQuorum} R=${readQuorum}`;
     print(`Topic ${name} ${args["dry-run"] ? "can be created" : "is ready"}: ${plural(partitions, "partition")}, ${quorum}.`);
     if (!args["dry-run"]) print(`The failures that it survives: quire topic explain ${name}`);
+    for (const line of tieringNotes(topic, settings)) print(line);
   },
 });

@@ -7,6 +7,7 @@ import { jsonOption, topicArgument } from "../options/shared-options.js";
 import { settingRows } from "../options/topic-settings.js";
 import { plural, properties, table } from "../output/print.js";
 import { missingInTopic } from "../status/incomplete-replicas.js";
+import { type TierStatus, tierStatusOf, tierStatusText } from "../status/tier-status.js";
 
 export const topicDescribeCommand = command({
   usage: "topic describe <topic>",
@@ -18,7 +19,7 @@ export const topicDescribeCommand = command({
     showReport(args, {
       title: `quire topic describe ${args.topic}`,
       get: (quire) => describe(quire, args.topic),
-      json: ({ topic, partitions }) => ({ ...topic, partitionStates: partitions }),
+      json: jsonOf,
       text: textOf,
     }),
 });
@@ -26,6 +27,7 @@ export const topicDescribeCommand = command({
 /** A topic, and its partitions with their offsets. */
 interface Described {
   readonly topic: TopicDescription;
+  readonly tiers: TierStatus | undefined;
   readonly partitions: readonly (TopicDescription["partitionStates"][number] & {
     readonly earliest: number | undefined;
     readonly latest: number | undefined;
@@ -39,11 +41,17 @@ async function describe(quire: Quire, name: string): Promise<Described> {
   const [earliest, latest] = await Promise.all([found.offsets("earliest"), found.offsets("latest")]).catch(() => []);
   return {
     topic,
+    tiers: topic.settings.tiered === undefined ? undefined : await tierStatusOf(quire, name),
     partitions: topic.partitionStates.map((state) => ({ ...state, earliest: earliest?.get(state.partition), latest: latest?.get(state.partition) })),
   };
 }
 
-function textOf({ topic, partitions }: Described): string {
+function jsonOf({ topic, partitions, tiers }: Described): object {
+  const sizes = tiers?.partitions.map(({ logBytes, tier }) => ({ logBytes, tier }));
+  return { ...topic, partitionStates: partitions.map((state) => ({ ...state, ...sizes?.[state.partition] })) };
+}
+
+function textOf({ topic, partitions, tiers }: Described): string {
   const missing = missingInTopic(topic);
   const moving = partitions.filter(({ target }) => target !== undefined).length;
   return [
@@ -54,6 +62,7 @@ function textOf({ topic, partitions }: Described): string {
       ["created", new Date(topic.createdMs).toISOString()],
       ...settingRows(topic),
     ]),
+    ...(tiers === undefined ? [] : tierStatusText(tiers)),
     table(
       ["PARTITION", "LEADER", "TERM", "REPLICAS", "COMPLETE", "EARLIEST", "LATEST"],
       partitions.map(({ partition, leader, term, replicas, target, replicaStates, earliest, latest }) => [

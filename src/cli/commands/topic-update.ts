@@ -3,6 +3,7 @@ import { compactionOf } from "../../base/topics/cleanup.js";
 import type { TopicDescription } from "../../client/index.js";
 import { command } from "../command-line/command.js";
 import { newRemovals } from "../explain/new-removals.js";
+import { tieringNotes } from "../explain/tiering-notes.js";
 import { changeReplicas } from "../moves/change-replicas.js";
 import { checkHigherQuorums } from "../moves/check-higher-quorums.js";
 import { throttleFrom, waitOptions } from "../moves/move-options.js";
@@ -28,12 +29,13 @@ export const topicUpdateCommand = command({
   },
   examples: [
     ["$0 topic update orders --retention-time 30d", "everything else stays unchanged"],
+    ["$0 topic update orders --local-retention 6h --retention-time 0", "keeps six hours on the disks, and everything in the object store"],
     ["$0 topic update orders --write-quorum 3 --read-quorum 2", "quire topic explain orders --write-quorum 3 … first shows what this means"],
     ["$0 topic update orders --replicas 3", "shows the bytes to copy, and returns when every partition has three replicas"],
     ["$0 topic update orders --partitions 12 --yes", "without confirmation"],
   ],
   async run(args) {
-    for (const option of ["retention-time", "compaction-lag", "tombstone-retention"] as const) refuseBareTime(option, args[option]);
+    for (const option of ["retention-time", "local-retention", "compaction-lag", "tombstone-retention"] as const) refuseBareTime(option, args[option]);
     const settings = topicSettingsFrom(args);
     const quorums = { ...ifGiven("writeQuorum", args["write-quorum"]), ...ifGiven("readQuorum", args["read-quorum"]) };
     const change = { ...ifGiven("partitions", args.partitions), ...ifGiven("replicas", args.replicas), ...quorums, settings };
@@ -58,6 +60,8 @@ export const topicUpdateCommand = command({
     if (changed === undefined) return;
     if (args.json) return printJson(changed.after);
     print(difference(changed.before, changed.after));
+    const notes = tieringNotes(changed.after, settings);
+    if (notes.length > 0) print(["", ...notes].join("\n"));
   },
 });
 

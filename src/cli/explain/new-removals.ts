@@ -20,6 +20,11 @@ function byRetention(name: string, before: TopicSettings, after: TopicSettings):
     const size = formatBytes(limitOf(after, "retentionBytes"));
     removals.push(`This permanently deletes the oldest records of topic ${name} in each partition that is larger than ${size}, ${which}.`);
   }
+  if (removals.length > 0 && before.tiered !== undefined) {
+    removals.push(
+      "The limit counts both tiers, and deletes the history in the object store too. To free only the disks, use --local-retention or --local-retention-size.",
+    );
+  }
   return removals;
 }
 

@@ -32,6 +32,10 @@ export const flushOptions = {
 export const topicSettingOptions = {
   "retention-time": text("How long records are kept, such as 7d. 0: without limit"),
   "retention-size": text("Size above which a partition deletes its oldest records, such as 10GiB. 0: no limit"),
+  "local-retention": text("Turns tiering on: how long uploaded records also stay on the brokers' disks, such as 6h. 0: no limit"),
+  "local-retention-size": text("The same by the size of each replica, such as 10GiB. 0: no limit"),
+  tiered: { type: "boolean", describe: "Upload records to the cluster's object store" },
+  "no-tiered": { type: "boolean", describe: "Upload no records. Those in the store stay readable" },
   cleanup: {
     choices: CLEANUPS,
     requiresArg: true,
@@ -46,7 +50,9 @@ export const topicSettingOptions = {
   "record-size": text("Maximum size of a record, up to 17MiB. 0: the limit of the brokers"),
 } as const;
 
-type SettingArgs = { readonly [Name in keyof typeof topicSettingOptions]: string | undefined } & {
+type SettingArgs = { readonly [Name in Exclude<keyof typeof topicSettingOptions, "tiered" | "no-tiered">]: string | undefined } & {
+  readonly tiered: boolean | undefined;
+  readonly "no-tiered": boolean | undefined;
   readonly flush: TopicSettings["flush"] | undefined;
   readonly cleanup: TopicSettings["cleanup"] | undefined;
 };
@@ -55,6 +61,9 @@ type SettingArgs = { readonly [Name in keyof typeof topicSettingOptions]: string
 export const topicSettingsFrom = (args: SettingArgs): TopicSettings => ({
   ...ifGiven("retentionMs", parsed("retention-time", args["retention-time"], durationOf, "7d")),
   ...ifGiven("retentionBytes", parsed("retention-size", args["retention-size"], sizeOf, "10GiB")),
+  ...ifGiven("tiered", tieredFrom(args)),
+  ...ifGiven("localRetentionMs", parsed("local-retention", args["local-retention"], durationOf, "6h")),
+  ...ifGiven("localRetentionBytes", parsed("local-retention-size", args["local-retention-size"], sizeOf, "10GiB")),
   ...ifGiven("cleanup", args.cleanup),
   ...ifGiven("compactionLagMs", parsed("compaction-lag", args["compaction-lag"], durationOf, "1h")),
   ...ifGiven("tombstoneRetentionMs", parsed("tombstone-retention", args["tombstone-retention"], durationOf, "24h")),
@@ -65,6 +74,11 @@ export const topicSettingsFrom = (args: SettingArgs): TopicSettings => ({
   ...ifGiven("batchBytesMax", parsed("batch-size", args["batch-size"], sizeOf, "2MiB")),
   ...ifGiven("recordBytesMax", parsed("record-size", args["record-size"], sizeOf, "17MiB")),
 });
+
+function tieredFrom({ tiered, "no-tiered": isOff }: SettingArgs): boolean | undefined {
+  if (tiered === true && isOff === true) throw new QuireError("INVALID_FIELD", "--tiered and --no-tiered exclude each other; use one of them");
+  return isOff === true ? false : tiered;
+}
 
 /**
  * Returns an object with the field `name`, or an empty object if there is no value. A missing setting gets the broker's
@@ -92,10 +106,23 @@ export function settingRows({ partitions, replicas, writeQuorum, readQuorum, set
     ["quorum", `N=${replicas} W=${writeQuorum} R=${readQuorum}`],
     ["flush", flush === "batch" ? "batch: before acknowledgement" : `interval: within ${formatDuration(flushIntervalMs)}`],
     ["retention", hasRetention(settings) ? retention : "does not apply"],
+    ...tieringRows(settings),
     ["compaction", compaction === undefined ? "off" : compactionText(compaction)],
     ["segments", `${formatBytes(segmentBytes)}, ${segmentAgeMs === 0 ? "any age" : formatDuration(segmentAgeMs)}`],
     ["largest batch", formatBytes(batchBytesMax)],
     ...(settings.recordBytesMax ? [["largest record", formatBytes(settings.recordBytesMax)] as const] : []),
+  ];
+}
+
+function tieringRows({ tiered, localRetentionMs = 0, localRetentionBytes = 0 }: TopicSettings): (readonly [string, string])[] {
+  if (tiered === undefined && localRetentionMs + localRetentionBytes === 0) return [];
+  const limits = [
+    localRetentionMs === 0 ? "any age" : formatDuration(localRetentionMs),
+    localRetentionBytes === 0 ? "any size" : formatBytes(localRetentionBytes),
+  ];
+  return [
+    ["tiering", tiered === true ? "on" : "off; uploaded records stay readable"],
+    ["local retention", limits.join(", ") + (tiered === true ? "" : " (not in force)")],
   ];
 }
 

@@ -5,7 +5,7 @@ import { compactionNotEnabled, largeRecordsNotEnabled, tiersNotEnabled } from ".
 import { shown } from "../../base/shown.js";
 import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
-import { usesTiering } from "../../base/topics/tiering.js";
+import { turnsTieringOn } from "../../base/topics/tiering.js";
 import type { TopicMessage } from "../../wire/messages/admin-messages.js";
 import { adminService, clusterService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
@@ -144,7 +144,7 @@ export class Admin {
     const { settings } = options;
     const refusalAt = (level: number): QuireError | undefined => {
       if (usesCompaction(settings) && level < OPERATIONS_LEVEL) return compactionNotEnabled(level);
-      if (usesTiering(settings) && level < TIERS_LEVEL) return tiersNotEnabled(level);
+      if (turnsTieringOn(settings) && level < TIERS_LEVEL) return tiersNotEnabled(level);
       return settings?.recordBytesMax !== undefined && level < LARGE_RECORDS_LEVEL ? largeRecordsNotEnabled(level) : undefined;
     };
     if (refusalAt(this.#metadata.cache.featureLevel) === undefined) return;

@@ -15,6 +15,7 @@ import {
 } from "../../wire/messages/statistics-messages.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { JobState, QueueDescription } from "../queue/queue-description.js";
+import type { StoreStatistics, TierStatistics } from "./tier-statistics.js";
 
 /** The rates at which records are written and read, over the last ten seconds. */
 export interface Traffic {
@@ -69,6 +70,8 @@ export interface BrokerStatistics {
   readonly syncMs: number | undefined;
   /** The number of open streams of clients. */
   readonly streams: number | undefined;
+  /** Missing if the broker has no object store. */
+  readonly store?: StoreStatistics;
 }
 
 /** Something that needs the attention of an operator. */
@@ -127,6 +130,8 @@ export interface TopicStatistics {
   readonly logBytes: number | undefined;
   /** The size of all replicas on all brokers in bytes. Undefined while it is unknown. */
   readonly diskBytes: number | undefined;
+  /** The part in the object store; the other sizes count only disks. Missing if there is none and tiering is off, or while it is unknown. */
+  readonly tier?: TierStatistics;
   /** The number of partitions without a known leader, which accept no records. */
   readonly leaderlessPartitions: number;
   /** The number of partitions with a replica whose broker is down or that lacks records. */
@@ -145,6 +150,8 @@ export interface PartitionStatistics {
   readonly traffic: Traffic | undefined;
   /** The size of the leader's copy in bytes. */
   readonly logBytes: number | undefined;
+  /** The part in the object store; the other sizes count only disks. Missing if there is none and tiering is off, or while it is unknown. */
+  readonly tier?: TierStatistics;
   /** The offset of the first record. */
   readonly earliest: number | undefined;
   /** The offset after the last committed record. */
@@ -295,6 +302,7 @@ function brokerStatistics(message: BrokerStatisticsMessage): BrokerStatistics {
     eventLoopDelayMs: known?.eventLoopDelayMs,
     syncMs: known?.syncMs,
     streams: known?.streams,
+    ...(message.store && { store: message.store }),
   };
 }
 
@@ -311,7 +319,8 @@ const problemOf = ({ severity, nodeId, topic, group, kafka, ...rest }: ProblemMe
 export function topicStatistics(message: TopicStatisticsMessage): TopicStatistics {
   const { topic, partitions, replicas, writeQuorum, readQuorum, logBytes, diskBytes, leaderlessPartitions, underReplicatedPartitions } = message;
   const traffic = trafficOf(message.traffic);
-  return { topic, partitions, replicas, writeQuorum, readQuorum, traffic, logBytes, diskBytes, leaderlessPartitions, underReplicatedPartitions };
+  const tier = message.tier && { tier: message.tier };
+  return { topic, partitions, replicas, writeQuorum, readQuorum, traffic, ...tier, logBytes, diskBytes, leaderlessPartitions, underReplicatedPartitions };
 }
 
 /** @internal */
@@ -325,6 +334,7 @@ export function partitionStatistics(message: PartitionStatisticsMessage): Partit
     ...(message.targetNodeIds.length > 0 && { targetNodeIds: message.targetNodeIds }),
     traffic: trafficOf(known?.traffic ?? null),
     logBytes: known?.logBytes,
+    ...(message.tier && { tier: message.tier }),
     earliest: known?.logStartOffset,
     latest: known?.highWatermark,
     incompleteNodeIds,

@@ -107,10 +107,10 @@ export class Draft {
   *moves(): Steps<PlannedMove[]> {
     const moves: PlannedMove[] = [];
     for (const row of this.rows) {
-      const { topic, partition, replicas: present, bytes } = row.partition;
+      const { topic, partition, replicas: present, bytes, copyBytes = bytes } = row.partition;
       if (isChanged(row)) {
         const copies = row.holders.filter((holder) => !hadReplica(row, holder)).length;
-        moves.push({ topic, partition, present, target: row.holders.map(({ nodeId }) => nodeId), bytes: copies * bytes });
+        moves.push({ topic, partition, present, target: row.holders.map(({ nodeId }) => nodeId), bytes: copies * copyBytes });
       }
       yield;
     }

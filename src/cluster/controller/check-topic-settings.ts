@@ -3,7 +3,7 @@ import { LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../base/f
 import { compactionNotEnabled, largeRecordsNotEnabled, tiersNotEnabled } from "../../base/refusals.js";
 import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
 import { describeBounds, isWithin, topicBounds } from "../../base/topics/number-bounds.js";
-import { turnsTieringOn, usesTiering, withoutTiering } from "../../base/topics/tiering.js";
+import { turnsTieringOn, withoutTiering } from "../../base/topics/tiering.js";
 import type { TopicSettings } from "../view.js";
 
 /** @throws QuireError INVALID_SETTING for an invalid value or an unknown setting */
@@ -37,7 +37,7 @@ export function settingsAtLevel(settings: Partial<TopicSettings>, featureLevel: 
   const hasCleanup = featureLevel >= OPERATIONS_LEVEL;
   if (!hasCleanup && usesCompaction(settings)) throw compactionNotEnabled(featureLevel);
   if (featureLevel < LARGE_RECORDS_LEVEL && settings.recordBytesMax !== undefined) throw largeRecordsNotEnabled(featureLevel);
-  if (featureLevel < TIERS_LEVEL && usesTiering(settings)) throw tiersNotEnabled(featureLevel);
+  if (featureLevel < TIERS_LEVEL && turnsTieringOn(settings)) throw tiersNotEnabled(featureLevel);
   const known = featureLevel < TIERS_LEVEL ? withoutTiering(settings) : settings;
   return Object.fromEntries(Object.entries(known).filter(([name, value]) => value !== undefined && (hasCleanup || name !== "cleanup")));
 }

@@ -32,6 +32,8 @@ export interface ControllerOptions {
   readonly topicDefaults: TopicSettings;
   /** Whether this broker has `tiering.store`. Default: false. */
   readonly hasStore?: boolean;
+  /** The default for new topics. It is not in `topicDefaults`, because internal topics and those of AMQP queues do not get it. */
+  readonly localRetentionMs?: number;
   readonly reportMoves: ReportMoves;
   /** Whether a broker's disk has room for records. */
   readonly hasRoom: (broker: NodeId) => boolean;

@@ -1,5 +1,5 @@
 import { QuireError } from "../../base/errors.js";
-import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
+import { OPERATIONS_LEVEL, TIERS_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, replicaId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { checkTopicName, checkTopicNameAtLevel } from "../../base/names.js";
@@ -16,7 +16,7 @@ import type { ControllerOptions } from "./controller.js";
 import type { MetadataLeader } from "./metadata-leader.js";
 import { candidatesFor, defaultReplicas, place } from "./placement.js";
 
-type Options = Pick<ControllerOptions, "view" | "machine" | "topicDefaults" | "hasStore" | "hasRoom" | "clock" | "random" | "logger">;
+type Options = Pick<ControllerOptions, "view" | "machine" | "topicDefaults" | "hasStore" | "localRetentionMs" | "hasRoom" | "clock" | "random" | "logger">;
 
 export const topicsAdmin = (leader: MetadataLeader, options: Options): Pick<ClusterAdmin, "createTopic" | "updateTopic" | "deleteTopic"> => ({
   createTopic: (request) => leader.confirmRefusals(() => create(leader, options, request)),
@@ -92,7 +92,7 @@ function resizedPlacements({ view, hasRoom }: Options, topic: TopicInfo, replica
   });
 }
 
-function specOf(request: TopicRequest, { view, topicDefaults, hasStore = false }: Options): TopicSpec {
+function specOf(request: TopicRequest, { view, topicDefaults, hasStore = false, localRetentionMs = 0 }: Options): TopicSpec {
   if (!isInternalTopic(request.name)) checkTopicName(request.name);
   checkTopicNameAtLevel(request.name, view.featureLevel);
   const { partitions = 1, replicas = defaultReplicas(view) } = request;
@@ -100,13 +100,15 @@ function specOf(request: TopicRequest, { view, topicDefaults, hasStore = false }
   const { writeQuorum = majority(replicas), readQuorum = majority(replicas) } = request;
   checkQuorum({ n: replicas, w: writeQuorum, r: readQuorum });
   checkTopicSettings(request.settings ?? {});
+  const given = settingsAtLevel(request.settings ?? {}, view.featureLevel);
+  const isTieredByDefault = localRetentionMs > 0 && hasStore && view.featureLevel >= TIERS_LEVEL && given.tiered !== false && !isInternalTopic(request.name);
   return {
     name: request.name,
     partitions,
     replicas,
     writeQuorum,
     readQuorum,
-    settings: { ...topicDefaults, ...resolveTiering(settingsAtLevel(request.settings ?? {}, view.featureLevel), {}, hasStore) },
+    settings: { ...topicDefaults, ...resolveTiering(isTieredByDefault ? { localRetentionMs, ...given } : given, {}, hasStore) },
   };
 }
 

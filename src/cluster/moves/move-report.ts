@@ -1,5 +1,5 @@
 /** What the leaders of moving partitions tell the controller. */
-import { logIndex, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
+import { type LogIndex, logIndex, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import type { Replica, ReplicaManager } from "../../replica/replica-ports.js";
 import { estimateAfter } from "../completeness.js";
@@ -15,7 +15,7 @@ export interface MemberReport {
 
 export interface MoveReport {
   readonly replicaSetId: ReplicaSetId;
-  /** The size of the leader's log. */
+  /** What a new replica copies: the leader's log, without the entries that it skips because the object store has them. */
   readonly bytes: number;
   /** The members of the configuration in force. */
   readonly members: readonly MemberReport[];
@@ -52,13 +52,17 @@ export class MoveReporter {
     const { replicaSetId, log, configuration } = leader;
     const { voters, learners, incoming, basis = 0 } = configuration;
     const ids = new Set([...voters, ...(incoming?.voters ?? []), ...learners].map(({ replicaId }) => replicaId));
+    const stored = logIndex(leader.machine.storedThrough?.() ?? 0);
+    const bytesAfter = (index: LogIndex): number => Math.ceil(estimateAfter(log, index).bytes);
     const members = [...ids].map((replicaId) => ({
       replicaId,
       isVoter: voters.some((voter) => voter.replicaId === replicaId),
       isCaughtUp: this.#catchUp.isCaughtUp(leader, replicaId, this.#clock.monotonicMs()),
-      missingBytes: Math.ceil(estimateAfter(log, leader.matchOf(replicaId) ?? logIndex(0)).bytes),
+      missingBytes: bytesAfter(leader.matchOf(replicaId) || stored),
     }));
-    return { replicaSetId, bytes: log.bytes, members, committedBasis: leader.isConfigurationCommitted && incoming === undefined ? basis : 0 };
+    // Uploads can overtake a replica that has begun to copy.
+    const bytes = stored === 0 ? log.bytes : Math.max(bytesAfter(stored), ...members.map(({ isVoter, missingBytes }) => (isVoter ? 0 : missingBytes)));
+    return { replicaSetId, bytes, members, committedBasis: leader.isConfigurationCommitted && incoming === undefined ? basis : 0 };
   }
 }
 

@@ -31,7 +31,7 @@ export function brokerMessage({ info, isAlive, report, traffic }: BrokerState): 
   const { topics: _topics, groups: _groups, kafkaGroups: _kafka, queues: _queues, followers: _followers, refusesRecords: _refuses, ...rest } = report;
   // Clients get these as problems.
   const { lacksTls: _tls, lacksLogins: _logins, certificates: _certificates, heldSchedules: _held, ...reported } = rest;
-  return { ...reported, nodeId, address, listeners, state, alive: isAlive, reported: true, traffic };
+  return { ...reported, nodeId, address, listeners, state, alive: isAlive, reported: true, traffic, store: report.store?.counts };
 }
 
 export const problemMessage = (problem: Problem): Init<ProblemMessage> => ({ ...problem, severity: ProblemSeverityCode[severities[problem.kind]] });
@@ -45,6 +45,7 @@ export const topicMessage = (state: TopicState): Init<TopicStatisticsMessage> =>
   traffic: state.traffic,
   logBytes: state.ledBytes,
   diskBytes: state.isSizeKnown ? state.reportedBytes : undefined,
+  tier: state.isReported ? state.tier : undefined,
   leaderlessPartitions: state.leaderless,
   underReplicatedPartitions: state.underReplicated,
 });
@@ -62,7 +63,15 @@ export function partitionMessage(view: ClusterView, info: PartitionInfo, report:
   };
   if (report === undefined) return known;
   const { recordsIn, bytesIn, recordsOut, bytesOut, logBytes, logStartOffset, highWatermark } = report;
-  return { ...known, reported: true, traffic: { recordsIn, bytesIn, recordsOut, bytesOut }, logBytes, logStartOffset, highWatermark };
+  return {
+    ...known,
+    reported: true,
+    traffic: { recordsIn, bytesIn, recordsOut, bytesOut },
+    logBytes,
+    tier: report.tier ?? undefined,
+    logStartOffset,
+    highWatermark,
+  };
 }
 
 export function groupMessage({ view, statistics }: Pick<Edge, "view" | "statistics">, progress: GroupProgress): Init<GroupStatisticsMessage> {

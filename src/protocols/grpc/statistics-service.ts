@@ -30,8 +30,8 @@ import { brokerMessage, groupMessage, listedTopics, partitionMessage, problemMes
 import { groupName, integerOr, nodeIdField, queueGroupName, refuseField, required, topicName } from "./validate.js";
 
 /** The maximum sizes of the items of lists, without their texts. */
-const TOPIC_BYTES = 120;
-const PARTITION_BYTES = 100;
+const TOPIC_BYTES = 160;
+const PARTITION_BYTES = 140;
 const GROUP_BYTES = 200;
 const QUEUE_BYTES = 150;
 const PROBLEMS_MAX = 100;

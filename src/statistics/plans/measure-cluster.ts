@@ -9,7 +9,7 @@ import { type DiskLimits, roomBytesOf } from "../../cluster/balance/disk-limits.
 import { brokersPerMachine, machineOf } from "../../cluster/failure-domains.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { PartitionReport } from "../broker-report.js";
-import type { Snapshot } from "../snapshot.js";
+import type { Snapshot, TopicState } from "../snapshot.js";
 import type { Statistics } from "../statistics.js";
 
 export interface MeasureOptions {
@@ -35,7 +35,8 @@ export async function measureCluster(options: MeasureOptions, pinned: ReadonlySe
   const { view, statistics, diskLimits, clock } = options;
   const { snapshot } = await statistics.cluster();
   const incomingBytes = new Map<NodeId, number>();
-  const sizeOf = sizes(snapshot, await reportsOfLargest(statistics, snapshot));
+  const measured = await reportsOfLargest(statistics, snapshot);
+  const sizeOf = sizes(snapshot, measured);
   function* list(): Sliced<BalancePartition[]> {
     const partitions: BalancePartition[] = [];
     for (const { name: topic, assignments } of allTopics(view)) {
@@ -43,7 +44,8 @@ export async function measureCluster(options: MeasureOptions, pinned: ReadonlySe
         const bytes = sizeOf(topic, partition, view.leader(replicaSetId)?.nodeId);
         const present = replicas.map(({ nodeId }) => nodeId);
         for (const nodeId of move?.target ?? []) if (!present.includes(nodeId)) incomingBytes.set(nodeId, (incomingBytes.get(nodeId) ?? 0) + bytes);
-        partitions.push({ topic, partition, bytes, replicas: move?.target ?? present, isFixed: move !== undefined || pinned.has(replicaSetId) });
+        const copyBytes = unstoredBytes(snapshot.topics.get(topic), measured.get(topic)?.get(partition));
+        partitions.push({ topic, partition, bytes, copyBytes, replicas: move?.target ?? present, isFixed: move !== undefined || pinned.has(replicaSetId) });
         yield;
       }
     }
@@ -60,6 +62,12 @@ export async function measureCluster(options: MeasureOptions, pinned: ReadonlySe
     return { nodeId, rack, machine: machineOf(broker), isAvailable: state === undefined && view.isAlive(nodeId), roomBytes };
   });
   return { brokers, partitions, silent: brokers.flatMap(({ nodeId }) => (view.isAlive(nodeId) && reports.get(nodeId) === undefined ? nodeId : [])) };
+}
+
+/** Returns the measured upload lag of a partition, or else the mean of its topic. Undefined if the lag does not show what the store lacks. */
+function unstoredBytes(state: TopicState | undefined, report: PartitionReport | undefined): number | undefined {
+  if (state?.topic.settings.tiered !== true || !state.tier?.storedBytes) return undefined;
+  return report?.tier?.lagBytes ?? Math.round(state.tier.lagBytes / state.topic.partitions);
 }
 
 async function reportsOfLargest(statistics: MeasureOptions["statistics"], { topics }: Snapshot): Promise<Reports> {

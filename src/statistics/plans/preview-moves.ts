@@ -1,5 +1,6 @@
 /** Tells an operator what a change would move, before it starts. */
 
+import { sumOf } from "../../base/algorithms/sum-of.js";
 import { unreachable } from "../../base/assert.js";
 import type { NodeId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
@@ -102,11 +103,16 @@ async function previewRebalance({ view, clock }: MeasureOptions, cluster: Measur
 function previewRemoval({ view }: MeasureOptions, cluster: MeasuredCluster, { nodeId, successor }: PreviewGoal & { kind: "removal" }): Preview {
   const has = (replicas: readonly { readonly nodeId: NodeId }[] = []): boolean => replicas.some((replica) => replica.nodeId === nodeId);
   const affected = cluster.partitions.filter((at) => at.replicas.includes(nodeId) || (at.isFixed && has(view.partition(at)?.replicas)));
-  const bytes = affected.reduce((sum, partition) => sum + partition.bytes, 0);
+  const copies = affected.map(({ replicas, bytes, copyBytes = bytes }) => ({ replicas, bytes: copyBytes }));
+  const bytes = sumOf(copies, (copy) => copy.bytes);
   const receivers = cluster.brokers.filter((broker) =>
     successor === undefined ? broker.nodeId !== nodeId && broker.isAvailable : broker.nodeId === successor && view.isAlive(successor),
   );
-  const notes = aboutRoom(cluster, receivers, bytes);
+  const notes = aboutRoom(
+    cluster,
+    receivers,
+    sumOf(affected, (partition) => partition.bytes),
+  );
   if (!view.isAlive(nodeId)) notes.push(...aboutLeaderless(view, affected));
   const losses = countDomainLosses(view, { nodeId, successor });
   if (losses.machines > 0) {
@@ -114,7 +120,7 @@ function previewRemoval({ view }: MeasureOptions, cluster: MeasuredCluster, { no
   }
   if (losses.racks > 0) notes.push(`${plural(losses.racks, "partition")} will be in fewer racks. To avoid that, replace the broker with one in its rack.`);
   // The leaving broker hands its leaderships over, so the other brokers of each partition send it.
-  const sentBytesMax = mostBytes(affected, ({ replicas }) => (replicas.length === 1 ? replicas : replicas.filter((other) => other !== nodeId)));
+  const sentBytesMax = mostBytes(copies, ({ replicas }) => (replicas.length === 1 ? replicas : replicas.filter((other) => other !== nodeId)));
   return { ...NO_LIST, notes, bytes, work: { moves: affected.length, sentBytesMax, receivedBytesMax: bytes / Math.max(1, receivers.length) } };
 }
 
@@ -139,9 +145,9 @@ function aboutLeaderless(view: MeasureOptions["view"], partitions: MeasuredClust
 function previewMove({ view }: MeasureOptions, cluster: MeasuredCluster, move: MoveRequest): Preview {
   const info = view.partition(move);
   const present = info?.replicas.map(({ nodeId }) => nodeId) ?? [];
-  const { bytes = 0 } = cluster.partitions.find(({ topic, partition }) => topic === move.topic && partition === move.partition) ?? {};
+  const { bytes = 0, copyBytes = bytes } = cluster.partitions.find(({ topic, partition }) => topic === move.topic && partition === move.partition) ?? {};
   const added = cluster.brokers.filter(({ nodeId }) => move.target.includes(nodeId) && !present.includes(nodeId));
-  const moves = present.join() === move.target.join() && info?.move === undefined ? [] : [{ ...move, present, bytes: added.length * bytes }];
+  const moves = present.join() === move.target.join() && info?.move === undefined ? [] : [{ ...move, present, bytes: added.length * copyBytes }];
   const racksOf = (nodeIds: readonly NodeId[]): number => new Set(nodeIds.map((nodeId) => view.broker(nodeId)?.rack || nodeId)).size;
   const where = (holds: (broker: (typeof added)[number]) => boolean): NodeId[] => added.filter(holds).map(({ nodeId }) => nodeId);
   const targets = cluster.brokers.filter(({ nodeId }) => move.target.includes(nodeId));
@@ -167,7 +173,10 @@ function previewReplicaCount(
   { topic, replicas }: PreviewGoal & { kind: "replica-count" },
 ): Preview {
   const affected = partitions.filter((partition) => partition.topic === topic && partition.replicas.length !== replicas);
-  const copies = affected.map((partition) => ({ ...partition, bytes: partition.bytes * Math.max(0, replicas - partition.replicas.length) }));
+  const copies = affected.map((partition) => ({
+    ...partition,
+    bytes: (partition.copyBytes ?? partition.bytes) * Math.max(0, replicas - partition.replicas.length),
+  }));
   const bytes = copies.reduce((sum, copy) => sum + copy.bytes, 0);
   const sentBytesMax = mostBytes(copies, (copy) => copy.replicas.slice(0, 1));
   const receivers = Math.min(affected.length, brokers.filter(({ isAvailable }) => isAvailable).length);

@@ -11,6 +11,7 @@ import { scheduleProblems } from "./schedule-problems.js";
 import { securityProblems } from "./security-problems.js";
 import { sharedMachines } from "./shared-machines.js";
 import { slowBrokers } from "./slow-brokers.js";
+import { storeProblems } from "./store-problems.js";
 
 const KINDS = Object.keys(severities);
 
@@ -25,6 +26,7 @@ export function findProblems(findings: Findings): readonly Problem[] {
     ...ofBrokers,
     ...replicasIncomplete(findings, explained),
     ...sharedMachines(findings),
+    ...storeProblems(findings),
     ...groupProblems(findings),
     ...scheduleProblems(findings),
     ...queueProblems(findings),

@@ -6,6 +6,7 @@ import type { Snapshot } from "../snapshot.js";
 
 /** Says how a topic keeps about its present size. A partition exceeds its retention size by up to one segment. */
 export function stopGrowth(topic: string, now: Snapshot): string {
+  if (hasTiers(topic, now)) return relyOnStore(topic, now);
   if (isOnlyCompacted(topic, now)) return "Retention does not apply to this compacted topic, so delete the keys that nobody needs with tombstones";
   const { partitionBytes, segmentBytes } = sizesOf(topic, now);
   const half = Math.max(MIB, partitionBytes / 2);
@@ -18,10 +19,21 @@ export function stopGrowth(topic: string, now: Snapshot): string {
 
 /** Says how a topic frees space. Retention cannot do that for small partitions, because it deletes only whole segments. */
 export function freeSpace(topic: string, now: Snapshot): string {
+  if (hasTiers(topic, now)) return relyOnStore(topic, now);
   const { partitionBytes, segmentBytes } = sizesOf(topic, now);
   return segmentBytes <= partitionBytes / 2 && !isOnlyCompacted(topic, now)
     ? `If nobody needs the older half of its records, delete it with \`quire topic update ${topic} --retention-size ${sizeFlag(partitionBytes / 2)}\``
     : `If nobody needs its records, delete them all with \`quire topic trim ${topic} --before latest\``;
+}
+
+const hasTiers = (name: string, { topics }: Snapshot): boolean => topics.get(name)?.topic.settings.tiered !== undefined;
+
+/** A retention size that fits the disk would delete the whole history in the store. */
+function relyOnStore(topic: string, now: Snapshot): string {
+  const { tier, ledBytes = 0 } = now.topics.get(topic) ?? {};
+  if ((tier?.lagBytes ?? 0) > ledBytes / 2) return `Most of its local records wait for their upload, so check the object store with \`quire doctor\``;
+  const size = sizeFlag(Math.max(MIB, sizesOf(topic, now).partitionBytes / 2));
+  return `Keep its older records only in the object store with \`quire topic update ${topic} --local-retention-size ${size}\``;
 }
 
 const isOnlyCompacted = (name: string, { topics }: Snapshot): boolean => !hasRetention(topics.get(name)?.topic.settings ?? {});

@@ -1,8 +1,10 @@
 /** Lets `promtool` evaluate `deploy/alerts.yml` for the cause of each alert. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { alertRules, assertFiring, type ExpectedAlert } from "../alert-scenario.js";
 import { always, DESERTED, from, growing, healthy, ofQueue, queueOnAll, type Series, unreachable } from "../time-series.js";
+import { storeCases } from "./store-cases.js";
 import "./false-alarms.js";
 
 interface Case {
@@ -362,7 +364,16 @@ const mqttCases: readonly Case[] = [
   },
 ];
 
-const cases = [...clusterCases, ...brokerCases, ...groupCases, ...queueCases, ...transactionCases, ...mqttCases, ...securityCases];
+const cases: readonly Case[] = [
+  ...clusterCases,
+  ...brokerCases,
+  ...groupCases,
+  ...queueCases,
+  ...transactionCases,
+  ...mqttCases,
+  ...storeCases,
+  ...securityCases,
+];
 for (const { claim, series, after, notAfter, alerts } of cases) {
   test(claim, () => {
     const before: [number, ExpectedAlert[]][] = notAfter === undefined ? [] : [[notAfter, []]];

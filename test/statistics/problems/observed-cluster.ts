@@ -88,12 +88,12 @@ export class ObservedCluster {
     for (let second = 1; second <= seconds; second++) {
       this.nowMs += 1_000;
       change(second);
-      this.#problems = this.#watch.problemsIn(this.#snapshot());
+      this.#problems = this.#watch.problemsIn(this.snapshot());
     }
     return this.#problems;
   }
 
-  #snapshot(): Snapshot {
+  snapshot(): Snapshot {
     const { self, controller } = this.view;
     const brokers = this.view.brokers().map((info) => {
       const isAlive = this.view.isAlive(info.nodeId);

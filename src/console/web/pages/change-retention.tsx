@@ -38,8 +38,9 @@ function ChangeRetention({ topic: { name, settings } }: { readonly topic: TopicD
       )}
       {isReady && (
         <p role="status">
-          Records will be kept {retention({ retentionMs, retentionBytes })} Older ones are deleted on all brokers, even if consumers have not processed them.
-          This cannot be undone.{" "}
+          Records will be kept {retention({ ...settings, retentionMs, retentionBytes })} Older ones are deleted on all brokers, even if consumers have not
+          processed them. This cannot be undone.{" "}
+          {settings.tiered !== undefined && "The limits count both tiers, and delete the history in the object store too. "}
           {settings.segmentBytes !== undefined && `Each partition frees up to ${formatBytes(settings.segmentBytes)} at once, so some stay longer.`}
         </p>
       )}

@@ -3,7 +3,7 @@ import { explainCompaction } from "../../../base/topics/explain-compaction.js";
 import { explainDurability } from "../../../base/topics/explain-durability.js";
 import type { TopicDescription } from "../../../client/index.js";
 import { formatDay } from "../model/format.js";
-import { retention } from "../model/retention.js";
+import { retention, tiering } from "../model/retention.js";
 import { ActionButton } from "../parts/permitted.js";
 import { zone } from "../shell/preferences.js";
 import { onTopic } from "../shell/rights.js";
@@ -30,6 +30,12 @@ export function TopicSettings({ topic }: { readonly topic: TopicDescription }) {
       <dl class="sentences">
         <dt>Records are kept</dt>
         <dd>{hasRetention(settings) ? retention(settings) : "until compaction removes them."}</dd>
+        {settings.tiered !== undefined && (
+          <>
+            <dt>Tiering</dt>
+            <dd>{tiering(settings)}</dd>
+          </>
+        )}
         {compaction !== undefined && (
           <>
             <dt>Compaction</dt>

@@ -22,6 +22,7 @@ import { Schedules } from "./schedules.js";
 import { sendRecord } from "./send-record.js";
 import { SurvivalPicture } from "./survival-picture.js";
 import { TopicSettings } from "./topic-settings.js";
+import { TopicTiers } from "./topic-tiers.js";
 
 const POLL_MS = 5_000;
 const RECORDS = [
@@ -46,6 +47,7 @@ export function TopicPage({ name }: { readonly name: string }) {
 
 const Details = ({ polled: { answer }, name }: { readonly polled: Polled<TopicAnswer>; readonly name: string }) => (
   <>
+    {answer !== undefined && <TopicTiers partitions={answer.partitions} />}
     {answer !== undefined && <Partitions topic={name} partitions={answer.partitions} />}
     <Readers topic={name} />
     <QueuesOfTopic topic={name} />
@@ -109,7 +111,11 @@ function TopicFigures({ partitions }: { readonly partitions: readonly PartitionS
         { name: "In", value: formatRate(rate("recordsIn")), more: formatByteRate(rate("bytesIn")) },
         { name: "Out", value: formatRate(rate("recordsOut")), more: formatByteRate(rate("bytesOut")) },
         { name: "Records", value: formatAbout(records), more: silent === 0 ? `in ${count}` : `${silent} of ${count} unknown` },
-        { name: "Size", value: formatBytes(sum(partitions, ({ logBytes }) => logBytes)), more: "in each replica" },
+        {
+          name: "Size",
+          value: formatBytes(sum(partitions, ({ logBytes }) => logBytes)),
+          more: partitions.some(({ tier }) => tier) ? "on the leaders' disks" : "in each replica",
+        },
       ]}
     />
   );

@@ -15,6 +15,8 @@ export interface KafkaSettings {
   /** Whether a Metadata request may create a topic. */
   readonly autoCreateTopics: boolean;
   readonly topicDefaults: TopicSettings;
+  /** Whether this broker has `tiering.store`. */
+  readonly hasStore?: boolean;
   readonly dataFolder: string;
 }
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { quorumProblem } from "../../../../src/base/topics/quorum-settings.js";
-import { checkTopicSettings } from "../../../../src/cluster/controller/check-topic-settings.js";
-import { auditedConfigs, ConfigOperation, changeOf, replacingEdits } from "../../../../src/protocols/kafka/admin/configs/config-change.js";
+import { checkTopicSettings, resolveTiering } from "../../../../src/cluster/controller/check-topic-settings.js";
+import { auditedConfigs, ConfigOperation, changeOf, editsAtLevel, replacingEdits } from "../../../../src/protocols/kafka/admin/configs/config-change.js";
 import { topicEntries } from "../../../../src/protocols/kafka/admin/configs/config-entries.js";
 import { LONG_MAX } from "../../../../src/protocols/kafka/admin/configs/config-values.js";
 import { type ConfigChange, defaultState, TOPIC_CONFIGS, type TopicState } from "../../../../src/protocols/kafka/admin/configs/topic-configs.js";
@@ -15,7 +15,11 @@ const defaults = defaultState({ replicas: 3, settings: { ...settings, segmentAge
 
 const edit = (name: string, value: string | null, configOperation: number = ConfigOperation.set) => ({ name, value, configOperation });
 const set = (name: string, value: string, state = defaults): ConfigChange => changeOf([edit(name, value)], state, defaults);
-const after = (state: TopicState, change: ConfigChange): TopicState => ({ ...state, ...change, settings: { ...state.settings, ...change.settings } });
+const after = (state: TopicState, change: ConfigChange): TopicState => ({
+  ...state,
+  ...change,
+  settings: { ...state.settings, ...resolveTiering(change.settings ?? {}, state.settings, true) },
+});
 const refusedWith = (code: number, text: RegExp) => (error: unknown) => outcomeOf(error).errorCode === code && text.test(String(error));
 
 test("Kafka's values for 'never' and 'at once' keep their meaning, within Quire's bounds", () => {
@@ -141,4 +145,30 @@ test("a new topic gets the last value of a repeated configuration", () => {
 test("a new topic cannot have the name of one of Kafka's internal topics", () => {
   assert.throws(() => newTopic("__consumer_offsets"), refusedWith(ErrorCode.INVALID_REQUEST, /internal topic of Kafka/));
   assert.equal(newTopic("__debezium-heartbeat").name, "__debezium-heartbeat");
+});
+
+test("a local limit alone does not turn tiering on, and -1 and -2 remove it", () => {
+  const limited = after(defaults, set("local.retention.ms", "60000"));
+  assert.deepEqual(limited.settings, { ...defaults.settings, localRetentionMs: 60_000 });
+  const tiered = after(limited, set("remote.storage.enable", "TRUE", limited));
+  for (const value of ["-1", "-2"]) assert.deepEqual(set("local.retention.ms", value, tiered).settings, { localRetentionMs: 0, tiered: true });
+  assert.throws(() => set("local.retention.bytes", "-3"), /at least -2/);
+});
+
+test("uploads stop only on purpose, and every state survives being read and sent back", () => {
+  const on = after(defaults, { settings: { localRetentionMs: 60_000 } });
+  const off = after(on, set("remote.log.copy.disable", "true", on));
+  assert.deepEqual([on.settings.tiered, off.settings.tiered], [true, false]);
+  assert.deepEqual(after(off, set("remote.log.copy.disable", "false", off)), on);
+  assert.throws(() => changeOf(replacingEdits([]), on, defaults), refusedWith(ErrorCode.INVALID_CONFIG, /remote.log.copy.disable=true/));
+  assert.deepEqual(after(on, changeOf([edit("remote.storage.enable", "false"), edit("remote.log.delete.on.disable", "true")], on, defaults)), off);
+  for (const topic of [defaults, on, off]) {
+    const entries = topicEntries(topic, defaults);
+    assert.deepEqual(topicEntries(after(topic, changeOf(replacingEdits(entries), topic, defaults)), defaults), entries);
+  }
+});
+
+test("a controller of an earlier release gets no settings of tiering from a reset", () => {
+  const tieredAt = (level: number) => changeOf(editsAtLevel(replacingEdits([]), level), defaults, defaults).settings?.tiered;
+  assert.deepEqual([tieredAt(8), tieredAt(9)], [undefined, false]);
 });

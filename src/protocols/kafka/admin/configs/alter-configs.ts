@@ -7,7 +7,7 @@ import type { IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse } 
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
-import { auditedConfigs, type ConfigEdit, changeOf, replacingEdits } from "./config-change.js";
+import { auditedConfigs, type ConfigEdit, changeOf, editsAtLevel, replacingEdits } from "./config-change.js";
 import type { ConfigRefusalLog } from "./config-refusal-log.js";
 import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
 import { defaultState } from "./topic-configs.js";
@@ -45,7 +45,8 @@ async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
         checkTopicName(name);
         // Some edits depend on the present settings, such as an append to a list.
         const topic = await newestTopic(routing, name, call);
-        const change = changeOf(editsOf(configs), topic, defaultState({ replicas: topic.replicas, settings: settings.topicDefaults }));
+        const edits = editsAtLevel(editsOf(configs), routing.view.featureLevel);
+        const change = changeOf(edits, topic, defaultState({ replicas: topic.replicas, settings: settings.topicDefaults }));
         if (!validateOnly && Object.keys(change).length > 0) await updateTopic(routing, name, change, call);
       });
       return { ...resource, ...SUCCESS };

@@ -1,8 +1,10 @@
 /** Decides what edits of Kafka's configurations change in a topic. */
+import { TIERS_LEVEL } from "../../../../base/feature-level.js";
 import { suggest } from "../../../../base/text/suggest.js";
 import { refuse, shortened, shown } from "../refusal.js";
 import { listOf } from "./config-values.js";
-import { type ConfigChange, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.js";
+import { ENABLE, tieredAfter } from "./tiered-after.js";
+import { type ConfigChange, TIER_CONFIGS, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.js";
 
 /** The numbers of the protocol. */
 export const ConfigOperation = { set: 0, delete: 1, append: 2, subtract: 3 } as const;
@@ -22,15 +24,25 @@ const NAMES = TOPIC_CONFIGS.map(({ name }) => name);
  */
 export function changeOf(edits: readonly ConfigEdit[], present: TopicState, defaults: TopicState): ConfigChange {
   const byName = checkedByName(edits);
+  const texts = new Map<string, string>();
   let change: ConfigChange = {};
   for (const config of TOPIC_CONFIGS) {
     const edit = byName.get(config.name);
     if (edit === undefined) continue;
     const state = { ...present, ...change, settings: { ...present.settings, ...change.settings } };
-    const step = config.set({ name: config.name, text: textAfter(edit, config, { state, defaults }) }, state);
+    const text = textAfter(edit, config, { state, defaults });
+    texts.set(config.name, text);
+    const step = config.set({ name: config.name, text }, state);
     change = { ...change, ...step, ...(step.settings && { settings: { ...change.settings, ...step.settings } }) };
   }
-  return change;
+  const tiered = tieredAfter(texts, present.settings.tiered);
+  return tiered === undefined ? change : { ...change, settings: { ...change.settings, tiered } };
+}
+
+/** Below `TIERS_LEVEL`, drops the edits that earlier releases ignore, because their controller would refuse the settings. */
+export function editsAtLevel(edits: readonly ConfigEdit[], featureLevel: number): readonly ConfigEdit[] {
+  const isEnabled = edits.some(({ name, value }) => name === ENABLE && value?.trim().toLowerCase() === "true");
+  return featureLevel >= TIERS_LEVEL || isEnabled ? edits : edits.filter((edit) => !TIER_CONFIGS.some(({ name }) => name === edit.name));
 }
 
 /** Returns the edits of the older AlterConfigs, which resets every configuration for which it has no value. */

@@ -50,6 +50,7 @@ export function brokerEntries(edge: KafkaEdge): ConfigEntry[] {
     entry("broker.rack", "string", view.broker(view.self)?.rack || null, Source.brokerFile),
     entry("log.dirs", "string", edge.settings.dataFolder, Source.brokerFile),
     entry("auto.create.topics.enable", "boolean", edge.settings.autoCreateTopics, Source.brokerFile),
+    entry("remote.log.storage.system.enable", "boolean", edge.settings.hasStore === true, Source.brokerFile),
     entry("delete.topic.enable", "boolean", true),
     entry("num.partitions", "int", 1),
     entry("default.replication.factor", "int", defaults.replicas),

@@ -1,9 +1,11 @@
 /** Kafka's topic configurations, and what each means in Quire. docs/kafka.md has the same facts for users. */
+
 import { type Cleanup, tombstoneRetentionOf } from "../../../../base/topics/cleanup.js";
 import { topicBounds } from "../../../../base/topics/number-bounds.js";
 import { majority } from "../../../../base/topics/quorum-settings.js";
 import type { TopicChange, TopicSettings, TopicSpec } from "../../../../cluster/view.js";
 import { type Given, LONG_MAX, limitOrZero, listOf, nearest, oneOf, refuseValue, wholeNumber } from "./config-values.js";
+import { COPY_DISABLE, DELETE_ON_DISABLE, ENABLE } from "./tiered-after.js";
 
 export type TopicState = Pick<TopicSpec, "replicas" | "writeQuorum" | "settings">;
 export type ConfigChange = Pick<TopicChange, "writeQuorum" | "settings">;
@@ -138,6 +140,37 @@ const MAPPED: readonly TopicConfig[] = [
   }),
 ];
 
+/** -2 means "like the retention of both tiers", which has the same effect as -1, "no limit". */
+const localLimit = (name: string, key: "localRetentionMs" | "localRetentionBytes"): TopicConfig =>
+  row(name, "long", `log.${name}`, {
+    doc: `Quire's ${key}.`,
+    show: ({ settings }) => String(settings[key] || -2),
+    set(given, { settings }) {
+      const limit = limitOrZero(Math.max(-1, wholeNumber(given, -2)), topicBounds[key]);
+      // In Kafka, a limit does not turn tiering on.
+      return limit === (settings[key] ?? 0) ? {} : change({ [key]: limit, tiered: settings.tiered === true });
+    },
+  });
+
+/** `tieredAfter` decides what the switches mean together. */
+const tierSwitch = (name: string, doc: string, isOn: (tiered: boolean | undefined) => boolean): TopicConfig =>
+  row(name, "boolean", "", {
+    doc,
+    show: ({ settings }) => String(isOn(settings.tiered)),
+    set(given) {
+      oneOf(given, ["true", "false"]);
+      return {};
+    },
+  });
+
+export const TIER_CONFIGS: readonly TopicConfig[] = [
+  localLimit("local.retention.ms", "localRetentionMs"),
+  localLimit("local.retention.bytes", "localRetentionBytes"),
+  tierSwitch(ENABLE, "Turns Quire's tiered on. Stays true afterwards, because uploaded records stay readable.", (tiered) => tiered !== undefined),
+  tierSwitch(COPY_DISABLE, "Turns Quire's tiered off.", (tiered) => tiered === false),
+  tierSwitch(DELETE_ON_DISABLE, `Allows ${ENABLE}=false in the same request. Uploaded records stay until retention deletes them.`, () => false),
+];
+
 /** A configuration that only tunes Kafka's internals. A valid value is accepted, and is not stored. */
 const ignored = (name: string, type: TopicConfig["type"], brokerName: string, value: string, words?: readonly string[]): TopicConfig =>
   row(name, type, brokerName, {
@@ -169,7 +202,6 @@ const UNMAPPED: readonly TopicConfig[] = [
   fixed("message.timestamp.difference.max.ms", "long", "", [LONG_MAX], ANY_TIMESTAMP),
   fixed("max.decompressed.message.bytes", "int", "", ["2147483639"], "Quire does not unpack every batch when it arrives"),
   fixed("unclean.leader.election.enable", "boolean", "unclean.leader.election.enable", ["false"], "Quire elects no leader that lacks committed records"),
-  fixed("remote.storage.enable", "boolean", "", ["false"], "Quire keeps all records on the brokers' disks"),
   ignored("compression.type", "string", "compression.type", "producer", ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"]),
   ignored("compression.gzip.level", "int", "", "-1"),
   ignored("compression.lz4.level", "int", "", "9"),
@@ -179,19 +211,15 @@ const UNMAPPED: readonly TopicConfig[] = [
   ignored("follower.replication.throttled.replicas", "list", "", ""),
   ignored("index.interval.bytes", "int", "", "4096"),
   ignored("leader.replication.throttled.replicas", "list", "", ""),
-  ignored("local.retention.bytes", "long", "", "-2"),
-  ignored("local.retention.ms", "long", "", "-2"),
   ignored("message.downconversion.enable", "boolean", "", "false"),
   row("message.format.version", "string", "", { doc: "Accepted, and without effect in Quire.", show: () => "3.0-IV1", set: () => ({}) }),
   ignored("min.cleanable.dirty.ratio", "double", "", "0.5"),
   ignored("preallocate", "boolean", "", "false"),
   ignored("remote.copy.lag.bytes", "long", "", "-1"),
   ignored("remote.copy.lag.ms", "long", "", "0"),
-  ignored("remote.log.copy.disable", "boolean", "", "false"),
-  ignored("remote.log.delete.on.disable", "boolean", "", "false"),
   ignored("segment.index.bytes", "int", "", "10485760"),
   ignored("segment.jitter.ms", "long", "", "0"),
 ];
 
 /** Changes apply in this order. */
-export const TOPIC_CONFIGS: readonly TopicConfig[] = [...MAPPED, ...UNMAPPED];
+export const TOPIC_CONFIGS: readonly TopicConfig[] = [...MAPPED, ...TIER_CONFIGS, ...UNMAPPED];

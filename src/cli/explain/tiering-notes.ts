@@ -1,0 +1,25 @@
+import { hasRetention } from "../../base/topics/cleanup.js";
+import { turnsTieringOn } from "../../base/topics/tiering.js";
+import type { TopicDescription, TopicSettings } from "../../client/index.js";
+import { formatBytes, formatDuration } from "../../config/units.js";
+
+/** A longer retention was probably chosen for the history. */
+const SHORT_MS = 30 * 86_400_000;
+
+/** Returns the lines for a user who has turned tiering on, about settings that defeat its purpose. */
+export function tieringNotes({ name, settings }: Pick<TopicDescription, "name" | "settings">, change: TopicSettings): string[] {
+  if (!turnsTieringOn(change) || settings.tiered !== true) return [];
+  const { localRetentionMs = 0, localRetentionBytes = 0 } = settings;
+  const { retentionMs = 0, retentionBytes = 0 } = hasRetention(settings) ? settings : {};
+  const notes: string[] = [];
+  const note = (fact: string, aim: string, flag: string): unknown => notes.push(`${fact} To ${aim}:`, `  quire topic update ${name} ${flag}`);
+  if (retentionMs > 0 && (retentionMs <= localRetentionMs || (change.retentionMs === undefined && retentionMs <= SHORT_MS))) {
+    note(`Records are still deleted after ${formatDuration(retentionMs)}, also from the store.`, "keep them", "--retention-time 0");
+  }
+  if (retentionBytes > 0 && (retentionBytes <= localRetentionBytes || change.retentionBytes === undefined)) {
+    note(`A partition still keeps only ${formatBytes(retentionBytes)} in both tiers together.`, "keep more", "--retention-size 0");
+  }
+  if (localRetentionMs + localRetentionBytes === 0)
+    note("Uploaded records also stay on the disks, until these are nearly full.", "free them", "--local-retention 6h");
+  return notes;
+}

@@ -1,0 +1,33 @@
+import type { Metrics } from "../base/ports.js";
+import type { TierSizes } from "../base/topics/tier-sums.js";
+import type { BrokerReport } from "../statistics/broker-report.js";
+
+/** A broker without a store and without tiered partitions has no series. */
+export function addUploadGauges(metrics: Metrics, report: () => BrokerReport | undefined): void {
+  const ofTopics = [
+    ["quire_tier_stored_bytes", (tier: TierSizes) => tier.storedBytes],
+    ["quire_tier_objects", (tier: TierSizes) => tier.objects],
+    ["quire_tier_upload_lag_bytes", (tier: TierSizes) => tier.lagBytes],
+    ["quire_tier_upload_lag_seconds", (tier: TierSizes) => tier.lagMs / 1_000],
+    ["quire_tier_upload_overdue_seconds", (tier: TierSizes, dueMs: number) => Math.max(0, tier.lagMs - dueMs) / 1_000],
+  ] as const;
+  for (const [name, read] of ofTopics) {
+    metrics.gauge(name, (each) => {
+      const { topics = [], store } = report() ?? {};
+      const values = topics.flatMap(({ topic, tier }) => (tier ? { topic, value: read(tier, store?.uploadAfterMs ?? 0) } : []));
+      for (const { topic, value } of values.sort((a, b) => b.value - a.value)) each(value, { topic });
+    });
+  }
+  metrics.gauge("quire_tier_failing_seconds", (each) => {
+    const store = report()?.store;
+    if (store) each(store.failingMs / 1_000, {});
+  });
+  metrics.gauge("quire_tier_damaged_objects", (each) => {
+    const store = report()?.store;
+    if (store) each(store.damaged.length, {});
+  });
+  metrics.gauge("quire_tier_store_missing", (each) => {
+    const { topics = [], store } = report() ?? {};
+    if (store || topics.some(({ tier }) => tier)) each(store ? 0 : 1, {});
+  });
+}
