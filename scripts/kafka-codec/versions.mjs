@@ -7,7 +7,7 @@
 export const API_VERSIONS = {
   Produce: [3, 11],
   Fetch: [4, 13],
-  ListOffsets: [1, 7],
+  ListOffsets: [1, 9],
   Metadata: [0, 12],
   OffsetCommit: [2, 9],
   OffsetFetch: [1, 9],

@@ -76,6 +76,8 @@ export interface ReadTarget extends TopicPartition {
   readonly isCopy?: boolean;
   /** Whether the records that compaction keeps only for queue groups are read too (`isHiddenBatch`). */
   readonly withHidden?: boolean;
+  /** With `uncommitted`, still passes the batches that the object store knows as aborted. */
+  readonly withoutAborted?: boolean;
   /** The reader gets only the matching records, consecutive ones as an uncompressed batch. Its position passes the others. */
   readonly filter?: RecordMatcher | undefined;
 }
@@ -106,6 +108,12 @@ export interface OffsetRange {
   readonly logStartOffset: Offset;
   readonly readableOffset: Offset;
   readonly highWatermark: Offset;
+}
+
+export interface ConfirmedRange extends OffsetRange {
+  readonly term: Term;
+  /** Only if an object store has records: the first offset on the leader's disk, and the offset after the last stored record. */
+  readonly tiers?: { readonly localOffset: number; readonly storedOffset: number };
 }
 
 export interface FetchTarget extends TopicPartition {
@@ -146,6 +154,8 @@ export interface TimeFrom {
 /** Reads one partition continuously, for a subscription. Call `next` until it resolves with undefined, and then wait for the callback of `onReady`. */
 export interface PartitionReader {
   readonly position: Offset;
+  /** Whether `next` has returned undefined only because the records are on their way from the object store. */
+  readonly waitsForStore?: boolean;
   /**
    * Returns the next batches: at least one, and more up to a total of `bytesMax`. The batches are empty if only aborted records were passed. Returns undefined
    * if there are no further records yet. Calls must not overlap.
@@ -189,7 +199,7 @@ export interface DataPlane extends GroupOffsets, Copies {
   /** Returns an object for the successive fetches of one consumer. */
   multiFetcher(): MultiFetcher;
   /** Returns the offsets of a partition. The answer is linearizable. */
-  confirmedRange(at: TopicPartition): Promise<OffsetRange & { readonly term: Term }>;
+  confirmedRange(at: TopicPartition): Promise<ConfirmedRange>;
   /** @throws QuireError if this broker cannot read the partition at `start` */
   reader(at: ReadTarget, start: Offset): PartitionReader;
   /**

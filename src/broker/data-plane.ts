@@ -10,11 +10,11 @@ import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "./cop
 import { type ReadCopyOptions, readCopy } from "./copies/read-copy.js";
 import { type WriteCopyOptions, writeCopy } from "./copies/write-copy.js";
 import type {
+  ConfirmedRange,
   DataPlane,
   FetchRequest,
   FetchResult,
   MultiFetcher,
-  OffsetRange,
   PartitionReader,
   Position,
   ProduceRequest,
@@ -187,7 +187,7 @@ export class LocalDataPlane implements DataPlane {
     return new LocalMultiFetcher(this.#fetch);
   }
 
-  confirmedRange(at: TopicPartition): Promise<OffsetRange & { readonly term: Term }> {
+  confirmedRange(at: TopicPartition): Promise<ConfirmedRange> {
     return confirmedRange(this.#confirm, at);
   }
 

@@ -42,6 +42,8 @@ export interface Frame {
   readonly body: Buffer;
   /** The length of the body if it was not read. `body` is then empty. */
   readonly omittedBytes?: number;
+  /** Only in a frame from the object store. The partition may have forgotten that its transaction was aborted. */
+  readonly isAborted?: true;
 }
 
 export const bodyFormatOf = (kind: EntryKindCode): BodyFormatCode => (kind === EntryKind.records ? BodyFormat.quireRecords : BodyFormat.none);

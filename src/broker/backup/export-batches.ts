@@ -19,6 +19,7 @@ import { QueueState } from "../queues/state/queue-state.js";
 import { Cursor, type CursorOptions } from "../read/cursor.js";
 import { abortedOffsets, compactedOffset, earliestOffset } from "../readable-range.js";
 import { historyOf } from "../tiers/state/history-of.js";
+import { TierState } from "../tiers/state/tier-state.js";
 
 export interface ExportRange {
   readonly offset: number;
@@ -48,7 +49,12 @@ export async function exportLog(
   range: ExportRange,
   signal: AbortSignal,
 ): Promise<Exported> {
-  const cursor = new Cursor(options, { topic, partition, uncommitted: true, withHidden: range.withHidden === true, ...AS_COPY }, toOffset(range.offset));
+  const cursor = new Cursor(
+    options,
+    { topic, partition, uncommitted: true, withoutAborted: true, withHidden: range.withHidden === true, ...AS_COPY },
+    toOffset(range.offset),
+  );
+  const forgotten = findState(cursor.check(), TierState)?.forgottenAborts;
   const frames = await cursor.read(backupLimits.exportBytes, true, () => !signal.aborted);
   const nextOffset = Math.min(cursor.position, range.endOffset);
   // After a trim or a compaction during the read, the partition may have forgotten that a batch is aborted.
@@ -56,6 +62,7 @@ export async function exportLog(
   const replica = cursor.check();
   const compacted = compactedOffset(replica);
   if (frames.some(({ isTransactional, baseOffset }) => isTransactional && baseOffset < compacted)) throw moved("compaction", range.offset);
+  if (findState(replica, TierState)?.forgottenAborts !== forgotten) throw moved("tiering", range.offset);
   const aborted = abortedOffsets(replica);
   const wanted = frames.filter((frame) => frame.baseOffset < range.endOffset && !(frame.isTransactional && aborted.has(endOffsetOf(frame) - 1)));
   // A pass removes records long before the compacted offset reaches those that replace them.

@@ -186,7 +186,7 @@ export class Compactor {
   #failed({ replica, at }: Due, thrown: unknown): void {
     const { clock, checkMs, metrics, logger } = this.#options;
     const { reason, message: why } = toQuireError(thrown);
-    const isLasting = ["UNSUPPORTED", "LOG_CORRUPT", "CORRUPT_BATCH", "RECORD_TOO_LARGE", "DISK_FULL"].includes(reason);
+    const isLasting = ["UNSUPPORTED", "LOG_CORRUPT", "STORE_DAMAGED", "CORRUPT_BATCH", "RECORD_TOO_LARGE", "DISK_FULL"].includes(reason);
     metrics.counter("quire_compaction_passes_total", { outcome: isLasting ? "failed" : "interrupted" }).add();
     if (isLasting) this.#waitingUntilMs.set(replica, clock.monotonicMs() + CHECKS_AFTER_FAILURE * checkMs);
     logger[isLasting ? "warn" : "debug"]({ ...at, reason, why }, "could not compact a partition; trying again later");

@@ -104,7 +104,7 @@ export class PassLog {
         await pause();
         const aborted = abortedOffsets(replica);
         const isCommitted = (frame: Frame): boolean => !(frame.isTransactional && aborted.has(endOffsetOf(frame) - 1));
-        yield frames.filter((frame) => hasRecords(frame) && frame.baseOffset < to && isCommitted(frame)).map(fragmentOfFrame);
+        yield frames.filter((frame) => hasRecords(frame) && frame.baseOffset < to && isCommitted(frame) && !frame.isAborted).map(fragmentOfFrame);
       }
     } finally {
       await reading?.catch(() => undefined);

@@ -32,9 +32,11 @@ interface Kept {
 export class BatchTimes {
   readonly #log: Replica["log"];
   readonly #states: ModuleStates;
+  readonly #storedTimeOf: ((offset: Offset) => number | undefined) | undefined;
   readonly #kept = new Map<Offset, Kept>();
 
-  constructor(log: Replica["log"], states: ModuleStates) {
+  constructor(log: Replica["log"], states: ModuleStates, storedTimeOf?: (offset: Offset) => number | undefined) {
+    this.#storedTimeOf = storedTimeOf;
     this.#states = states;
     this.#log = log;
   }
@@ -58,6 +60,8 @@ export class BatchTimes {
   async at(offset: Offset, end: Offset): Promise<TimedRecord | undefined> {
     const known = this.known(offset);
     if (known !== undefined) return known;
+    const storedMs = this.#storedTimeOf?.(offset);
+    if (storedMs !== undefined) return { offset, timestampMs: storedMs, acceptedMs: storedMs };
     try {
       const kept = await this.#find(offset);
       if (kept === undefined || kept.record.offset >= end) return undefined;

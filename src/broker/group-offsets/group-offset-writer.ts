@@ -4,6 +4,7 @@ import type { Term } from "../../base/ids.js";
 import { KIB, limits } from "../../base/limits.js";
 import { type Committed, EntryKind } from "../../replica/replica-ports.js";
 import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.js";
+import { storedTimeOf } from "../tiers/state/stored-time.js";
 import { BatchTimes } from "./batch-times.js";
 import { type GroupOffsetDecision, GroupOffsetTable } from "./group-offset-table.js";
 import { encodeGroupOffsetsEntry, type GroupOffsetChange, groupOffsetChangeBytes } from "./group-offsets-entry.js";
@@ -46,7 +47,7 @@ export class GroupOffsetWriter implements ModuleLeadership {
     this.#partition = partition;
     this.#services = services;
     this.table = partition.states.stateOf(GroupOffsetTable);
-    this.times = new BatchTimes(partition.replica.log, partition.states);
+    this.times = new BatchTimes(partition.replica.log, partition.states, (offset) => storedTimeOf(partition.replica, offset));
   }
 
   /**

@@ -74,7 +74,7 @@ export interface LedPartition {
   readonly name: string;
   /** False after the term has ended. A module must check this in its own timers. */
   readonly isLed: boolean;
-  readonly replica: Pick<Replica, "propose" | "log">;
+  readonly replica: Pick<Replica, "propose" | "log" | "machine">;
   readonly states: ModuleStates & Required<Pick<StateMachine, "firstBatchOffset">>;
 }
 

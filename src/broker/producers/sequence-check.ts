@@ -5,6 +5,7 @@ import { limits } from "../../base/limits.js";
 import type { RecordBatchHeader } from "../../base/records/record-batch.js";
 import { type Committed, EntryKind } from "../../replica/replica-ports.js";
 import type { LedPartition, ModuleLeadership, ModuleServices } from "../partition/partition-module.js";
+import { TierState } from "../tiers/state/tier-state.js";
 import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
 import { isAtOrBefore, kafkaSequenceAfter } from "./kafka-sequences.js";
 import { type ProducerState, ProducerTable, sequenceAfter, type WrittenBatch } from "./producer-table.js";
@@ -217,6 +218,7 @@ export class SequenceCheck implements ModuleLeadership {
   /** A partition forgets which of its compacted or trimmed batches were aborted. */
   #mayBeAborted({ baseOffset }: WrittenBatch, isOfEarlierTransaction: boolean): boolean {
     const { states } = this.#partition;
+    if (isOfEarlierTransaction && baseOffset < (states.find(TierState)?.forgottenAborts?.offset ?? 0)) return true;
     return states.find(AbortedOffsets)?.has(baseOffset) === true || (isOfEarlierTransaction && baseOffset < states.firstBatchOffset());
   }
 

@@ -15,11 +15,14 @@ import type { TrafficCounters } from "../partition/partition-traffic.js";
 import type { ServedPartitions } from "../partition/served-partitions.js";
 import { abortedOffsets, compactedOffset, earliestOffset, readableOffset } from "../readable-range.js";
 import { historyOf } from "../tiers/state/history-of.js";
+import { localStartOf } from "../tiers/state/needs.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";
+import type { DiskTurn, ReadOptions, Step } from "./cursor-step.js";
 import { type KafkaConversions, needsConversion } from "./kafka-conversions.js";
 import type { ReadMetrics } from "./read-metrics.js";
-import type { ReadPace, Turn } from "./read-pace.js";
+import type { ReadPace } from "./read-pace.js";
 import type { RecordSelector } from "./record-selector.js";
+import { STORE_PENDING, type StoreWait } from "./store-wait.js";
 
 /**
  * If a read returns at least this many entries but none of the wanted records, the cursor looks up the log index of the next record instead of reading on.
@@ -30,21 +33,6 @@ const SKIPPED_MAX = 100;
 const SHORTENED_READ_BYTES_MIN = 32 * KIB;
 /** The stored bytes that one read passes to a filter. */
 const SCAN_BYTES_MAX = MIB;
-
-interface ReadOptions {
-  readonly bytesMax: number;
-  readonly atLeastOne: boolean;
-  readonly isWanted: () => boolean;
-}
-
-/** The disk access of one call to `read`: the permission from `ReadPace`, and the number of bytes read from disk. */
-interface DiskTurn {
-  turn: Turn | undefined;
-  bytes: number;
-}
-
-/** The result of a read, or undefined if the read must continue after the leadership and the position are checked again. */
-type Step = Frame[] | undefined;
 
 export interface CursorOptions {
   readonly partitions: ServedPartitions;
@@ -61,6 +49,8 @@ export interface CursorOptions {
  * can be used across elections. Recent batches are read from memory without waiting, older ones from disk.
  */
 export class Cursor {
+  /** If set, a read returns nothing while its entries come from the object store. */
+  storeWait: StoreWait | undefined;
   readonly #partitions: ServedPartitions;
   readonly #at: ReadTarget;
   readonly #pace: ReadPace;
@@ -110,6 +100,7 @@ export class Cursor {
     this.#position = position;
     this.#index = undefined;
     this.#seeks += 1;
+    this.storeWait?.reset();
     this.#wasCaughtUp = false;
   }
 
@@ -151,6 +142,9 @@ export class Cursor {
       const frames = await this.#read({ bytesMax, atLeastOne, isWanted }, disk);
       this.#measure(frames, beganMs);
       return frames;
+    } catch (thrown) {
+      if (thrown !== STORE_PENDING) throw thrown;
+      return [];
     } finally {
       if (disk.turn !== undefined) this.#pace.done(disk.turn, disk.bytes);
     }
@@ -295,7 +289,7 @@ export class Cursor {
     let fragments = chunk.records === 0 && !withHidden ? [] : this.#chunks.find(chunk);
     if (fragments === undefined) {
       if (disk.turn === undefined) return await this.#awaitTurn(replica, options, disk);
-      fragments = await this.#chunks.load(historyOf(replica), chunk);
+      fragments = await this.#load(chunk.index <= localStartOf(replica).index, () => this.#chunks.load(historyOf(replica), chunk));
       disk.bytes += chunk.bytes;
       if (directory?.next(this.#position) !== chunk) return undefined;
     }
@@ -315,7 +309,7 @@ export class Cursor {
     const seeks = this.#seeks;
     const position = this.#position;
     try {
-      const found = await historyOf(replica).indexOfOffset(position);
+      const found = await this.#load(position < localStartOf(replica).offset, () => historyOf(replica).indexOfOffset(position));
       if (seeks !== this.#seeks) return;
       this.#replica = replica;
       this.#index = found;
@@ -324,6 +318,10 @@ export class Cursor {
       // Compaction may have dropped the segment during the lookup.
       if (position >= compactedOffset(replica)) throw error;
     }
+  }
+
+  #load<Result>(isStored: boolean, read: () => Promise<Result>): Promise<Result> {
+    return isStored && this.storeWait !== undefined ? this.storeWait.unlessSlow(read) : read();
   }
 
   /** Returns no batches if the read is no longer wanted. The wait may take seconds. */
@@ -350,7 +348,7 @@ export class Cursor {
   async #readDisk(replica: Replica, from: LogIndex, through: LogIndex, bytesMax: number): Promise<Frame[] | undefined> {
     const fittingBytes = Math.max(SHORTENED_READ_BYTES_MIN, Math.ceil(bytesMax / this.#growth));
     try {
-      return await historyOf(replica).read(from, through, Math.min(bytesMax, fittingBytes));
+      return await this.#load(from <= localStartOf(replica).index, () => historyOf(replica).read(from, through, Math.min(bytesMax, fittingBytes)));
     } catch (error) {
       // Retention may have deleted the segment during the read. The caller then looks up the position again, or finds that it is out of range.
       if (from <= historyOf(replica).logStart.index) return undefined;
@@ -371,6 +369,7 @@ export class Cursor {
           if (this.#position < earliestOffset(replica)) break;
           if (abortedOffsets(replica).has(next - 1)) this.#position = next;
         }
+        if (frame.isAborted && (this.#at.uncommitted !== true || this.#at.withoutAborted)) this.#position = offset(Math.max(this.#position, next));
         if (next > this.#position) {
           bytes += frameBytes(frame);
           if (bytes > bytesMax && !(atLeastOne && taken.length === 0)) break;

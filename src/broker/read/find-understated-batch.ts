@@ -108,7 +108,9 @@ async function readBefore(
     if (isMoved() || frames.at(-1)?.index !== last) return again;
     const from = Math.max(frames[0]?.baseOffset ?? 0, compactedOffset(replica));
     const isReadable = (frame: Frame): boolean =>
-      frame.kind === EntryKind.records && frame.baseOffset >= from && (uncommitted || !abortedOffsets(replica).has(endOffsetOf(frame) - 1));
+      frame.kind === EntryKind.records &&
+      frame.baseOffset >= from &&
+      (uncommitted || !(frame.isAborted ?? abortedOffsets(replica).has(endOffsetOf(frame) - 1)));
     const wastedBytes = frames.reduce((sum, frame) => (isReadable(frame) ? sum : sum + ENTRY_BYTES + frame.body.length), 0);
     return { from, batches: frames.filter(isReadable).map(fragmentOfFrame), entries: frames.length, wastedBytes };
   } catch (thrown) {

@@ -8,12 +8,13 @@ import { EntryKind, type Replica } from "../../replica/replica-ports.js";
 import { ChunkDirectory } from "../compaction/chunk-directory.js";
 import { type Fragment, fragmentOfFrame } from "../compaction/fragments.js";
 import { findFragment } from "../compaction/read-chunk.js";
-import type { OffsetRange, Position, ReadTarget, TimeFrom } from "../data-plane-port.js";
+import type { ConfirmedRange, Position, ReadTarget, TimeFrom } from "../data-plane-port.js";
 import type { RecordTimes } from "../formats/record-times.js";
 import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
 import { findState } from "../partition/partition-state.js";
 import { abortedOffsets, compactedOffset, earliestOffset, offsetRange, readableOffset } from "../readable-range.js";
 import { historyOf } from "../tiers/state/history-of.js";
+import { localStartOf, storedParts } from "../tiers/state/needs.js";
 import { findUnderstatedBatch, type TimeSearch, throwIfCancelled } from "./find-understated-batch.js";
 
 export interface ListOptions extends ConfirmOptions {
@@ -50,10 +51,12 @@ export async function listOffset(options: ListOptions, at: ReadTarget, position:
   }
 }
 
-export async function confirmedRange(options: ConfirmOptions, at: TopicPartition): Promise<OffsetRange & { readonly term: Term }> {
+export async function confirmedRange(options: ConfirmOptions, at: TopicPartition): Promise<ConfirmedRange> {
   const { replica } = options.partitions.serving(at);
   await confirm(options, at, replica);
-  return { ...offsetRange(replica), term: replica.term };
+  const [range, storedOffset] = [offsetRange(replica), storedParts(replica).at(-1)?.endOffset];
+  const localOffset = Math.max(range.logStartOffset, localStartOf(replica).offset);
+  return { ...range, term: replica.term, ...(storedOffset !== undefined && { tiers: { localOffset, storedOffset } }) };
 }
 
 function checkExists(at: TopicPartition, replica: Replica, requested: Offset): Offset {
@@ -124,7 +127,7 @@ async function findFrame(replica: Replica, search: BoundedSearch, start: Offset)
     // One large read passes many short aborted transactions, each of which would otherwise take a round.
     const frames = await log.read(next === found.baseOffset ? found.index : await log.indexOfOffset(next), replica.commitIndex, MIB);
     for (const frame of frames) {
-      if (frame.kind !== EntryKind.records) continue;
+      if (frame.kind !== EntryKind.records || (!uncommitted && frame.isAborted)) continue;
       if (!uncommitted && frame.isTransactional && abortedOffsets(replica).has(endOffsetOf(frame) - 1)) continue;
       if (frame.batch.maxTimestampMs >= timestampMs) return frame;
     }

@@ -8,6 +8,7 @@ import { type ConfirmOptions, withConfirmedRange } from "../partition/confirm-re
 import type { PartitionWatch } from "../partition/partition-watch.js";
 import { bytesOf, Cursor, type CursorOptions } from "./cursor.js";
 import { fetchResult } from "./fetch.js";
+import { StoreWait } from "./store-wait.js";
 
 export interface ReaderOptions extends CursorOptions, ConfirmOptions {
   readonly watch: PartitionWatch;
@@ -49,11 +50,16 @@ export class LocalReader implements PartitionReader {
     this.#watch = options.watch;
     this.#reported = start;
     this.#cursor = new Cursor(options, at, start);
+    this.#cursor.storeWait = new StoreWait(options.clock, () => this.#isClosed || this.#ready());
     this.#replicaSetId = this.#cursor.check().replicaSetId;
   }
 
   get position(): Offset {
     return this.#cursor.position;
+  }
+
+  get waitsForStore(): boolean {
+    return this.#cursor.storeWait?.isPending === true;
   }
 
   async next(bytesMax: number): Promise<FetchResult | undefined> {
@@ -75,6 +81,7 @@ export class LocalReader implements PartitionReader {
           if (extended !== undefined || this.#isClosed) return extended;
           continue;
         }
+        if (this.waitsForStore) return undefined;
         const { position } = this.#cursor;
         if (position > this.#reported && this.#seeks === seeks) {
           const isBehind = position < this.#cursor.end(replica);

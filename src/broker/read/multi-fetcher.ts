@@ -8,6 +8,7 @@ import { withConfirmedRange } from "../partition/confirm-read.js";
 import { offsetRange } from "../readable-range.js";
 import { Cursor } from "./cursor.js";
 import type { FetchOptions } from "./fetch.js";
+import { StoreWait } from "./store-wait.js";
 
 /** One partition during one fetch. */
 interface Part {
@@ -31,6 +32,11 @@ interface Part {
 export class LocalMultiFetcher implements MultiFetcher {
   readonly #options: FetchOptions;
   #cursors = new Map<string, Cursor>();
+  /** The fetches that wait. */
+  readonly #waits = new Set<() => void>();
+  readonly #wake = (): void => {
+    for (const end of this.#waits) end();
+  };
 
   constructor(options: FetchOptions) {
     this.#options = options;
@@ -64,6 +70,7 @@ export class LocalMultiFetcher implements MultiFetcher {
       const { topic, partition, offset } = target;
       const key = `${uncommitted ? "u" : "c"}${partition}/${topic}`;
       const cursor = earlier.get(key) ?? new Cursor(this.#options, { topic, partition, uncommitted }, offset);
+      cursor.storeWait ??= new StoreWait(this.#options.clock, this.#wake);
       // A partition that a request names twice gets two cursors.
       earlier.delete(key);
       if (cursor.position !== offset) cursor.seek(offset);
@@ -72,11 +79,12 @@ export class LocalMultiFetcher implements MultiFetcher {
     });
   }
 
+  /** Whether a read would return nothing now. The partitions that wait for the object store do so side by side. */
   #isCaughtUp(part: Part): boolean {
     if (part.error !== undefined) return true;
     try {
       part.replica = part.cursor.check();
-      return part.cursor.position >= part.cursor.end(part.replica);
+      return part.cursor.position >= part.cursor.end(part.replica) || part.cursor.storeWait?.isPending === true;
     } catch {
       // The read meets the same error, and confirms it if necessary.
       return false;
@@ -114,11 +122,13 @@ export class LocalMultiFetcher implements MultiFetcher {
     return new Promise((resolve) => {
       const end = (): void => {
         for (const unwatch of watches) unwatch?.();
+        this.#waits.delete(end);
         timer.cancel();
         for (const signal of signals) signal.removeEventListener("abort", end);
         resolve();
       };
       const watches = parts.map(({ replica, cursor }) => replica && watch.watch(replica, () => cursor.isCaughtUp(replica) || end()));
+      this.#waits.add(end);
       const timer = clock.after(waitMs, end);
       for (const signal of signals) signal.addEventListener("abort", end, { once: true });
     });

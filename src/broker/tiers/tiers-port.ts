@@ -39,6 +39,8 @@ export const tierLimits = {
   /** This many of the oldest parts stay outside pages, so that retention does not open a page that was just made. */
   oldestParts: 16,
   damagedObjects: 16,
+  /** The aborted offsets that the state keeps of entries which have left the disk. Lags count forgotten ones as records. */
+  abortedOffsets: 1_000,
 } as const;
 
 /** A tiered partition as its leader sees it. */

@@ -84,7 +84,7 @@ export class Subscription {
     if (reader === undefined || this.#ended) return;
     const reading = reader.next(bytesMax).then(
       (result) => {
-        if (!this.#ended) use(result);
+        if (!this.#ended && (result !== undefined || reader.waitsForStore !== true)) use(result);
       },
       (thrown: unknown) => this.end(toQuireError(thrown)),
     );

@@ -1,4 +1,5 @@
 import { queueLimits } from "../../../base/limits.js";
+import { storedTimeOf } from "../../tiers/state/stored-time.js";
 import { blockedOffsets } from "../flows/flow-lookup.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
 import type { QueueReport } from "../queues-port.js";
@@ -185,6 +186,8 @@ export class JobCounter {
       if (steps % OFFSETS_PER_SLICE === 0) await this.#pause();
     }
     if (offset !== this.#oldestPlain.offset || this.#oldestPlain.acceptedMs === 0 || offset >= end) {
+      const storedMs = offset < end ? storedTimeOf(this.#partition.replica, offset) : undefined;
+      if (storedMs !== undefined) return storedMs;
       const batch = offset < end ? await batches.load(offset) : undefined;
       this.#oldestPlain = { offset, acceptedMs: batch?.acceptedMs(batch.positionOf(offset)) ?? 0 };
     }

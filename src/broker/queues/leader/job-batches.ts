@@ -114,7 +114,7 @@ export class JobBatches {
   }
 
   #readTail(): JobBatch | undefined {
-    const { log, appliedIndex } = this.#replica;
+    const [log, { appliedIndex }] = [historyOf(this.#replica), this.#replica];
     if (this.#tail.offset < compactedOffset(this.#replica)) return undefined;
     while (this.#tail.index > log.logStart.index && this.#tail.index <= appliedIndex) {
       const [frame] = log.readCached(this.#tail.index, appliedIndex, 0) ?? [];
@@ -137,7 +137,10 @@ export class JobBatches {
     const bytesMax = this.#readAhead.bytesAt(index);
     const frames = await log.read(index, this.#replica.appliedIndex, bytesMax);
     this.#readAhead.add({ index, bytesMax, entries: frames.length });
-    const [first, ...others] = frames.filter(hasRecords).slice(0, READ_BATCHES_MAX);
+    // A group that has begun after the partition forgot these aborts counts them as unfinished.
+    const aborted = frames.filter((frame) => frame.isAborted && this.#state.nextNeeded(frame.baseOffset) < endOffsetOf(frame));
+    if (aborted.length > 0) await this.#writer.write({ kind: "omit", offsets: aborted.flatMap((frame) => [frame.baseOffset, endOffsetOf(frame)]) });
+    const [first, ...others] = frames.filter((frame) => hasRecords(frame) && !frame.isAborted).slice(0, READ_BATCHES_MAX);
     if (first === undefined) return undefined;
     const batch = await this.#decode(first);
     this.#passed(first);

@@ -7,7 +7,7 @@ import type { ReadDetail, Replica } from "../../../replica/replica-ports.js";
 import { dropped } from "../../../storage/log.js";
 import { DamagedPart, type Pages } from "../objects/pages.js";
 import type { History } from "../state/history-of.js";
-import { storedParts } from "../state/needs.js";
+import { localStartOf, storedParts } from "../state/needs.js";
 import type { StoredPart } from "../state/stored-part.js";
 import type { ObjectReader, OpenObject } from "./object-reader.js";
 
@@ -60,7 +60,7 @@ export class TieredHistory implements History {
 
   indexOfOffset(offset: Offset): Promise<LogIndex> {
     return this.#fromEither({
-      isStored: () => offset < this.#log.startOffset && offset >= this.startOffset,
+      isStored: () => offset < localStartOf(this.#replica).offset && offset >= this.startOffset,
       local: () => this.#log.indexOfOffset(offset),
       stored: async () => {
         const object = await this.#open(({ endOffset }) => endOffset > offset);
@@ -74,25 +74,27 @@ export class TieredHistory implements History {
 
   async findTimestamp(timestampMs: number, from: LogIndex): Promise<Found> {
     for (let next: number = from; ; ) {
-      const end = this.#log.logStart.index;
+      const end = localStartOf(this.#replica).index;
       const stored = next > end ? undefined : await this.#whileChanging(() => this.#findStored(timestampMs, next, end));
       if (stored !== undefined) return stored;
       next = Math.max(next, end + 1);
       const local = await this.#log.findTimestamp(timestampMs, logIndex(next)).catch((thrown: unknown) => {
-        if (this.#log.logStart.index === end) throw thrown;
+        if (localStartOf(this.#replica).index === end) throw thrown;
         return undefined;
       });
-      if (this.#log.logStart.index === end) return local;
+      if (localStartOf(this.#replica).index === end) return local;
     }
   }
 
   #isOnlyStored(index: number): boolean {
-    return index <= this.#log.logStart.index && index > this.logStart.index;
+    return index <= localStartOf(this.#replica).index && index > this.logStart.index;
   }
 
   async #fromEither<Result>({ isStored, local, stored }: { isStored(): boolean; local(): Promise<Result>; stored(): Promise<Result> }): Promise<Result> {
     try {
-      if (!isStored()) return await local();
+      const result = isStored() ? undefined : await local();
+      // Otherwise the state may have forgotten the aborts among these entries during the read.
+      if (result !== undefined && !isStored()) return result;
     } catch (thrown) {
       if (!isStored()) throw thrown;
     }
@@ -155,7 +157,7 @@ export class TieredHistory implements History {
   }
 
   #block(object: OpenObject, at: number): Promise<readonly Frame[]> {
-    return this.#parts.reader.block(object, at, ({ part }) => this.#open(({ first, last }) => last > part.last && first <= this.#log.logStart.index));
+    return this.#parts.reader.block(object, at, ({ part }) => this.#open(({ first, last }) => last > part.last && first <= localStartOf(this.#replica).index));
   }
 
   /** Only the recovery after a lost quorum can leave entries in neither tier. */

@@ -4,6 +4,7 @@ import { MIB } from "../../../base/limits.js";
 import type { Clock } from "../../../base/ports.js";
 import type { Frame } from "../../../base/records/frame.js";
 import { decodeFrames } from "../../../base/records/frame-codec.js";
+import { firstPosition } from "../../formats/first-position.js";
 import { type Block, type Outline, readOutline } from "../objects/log-object.js";
 import { keyOf } from "../objects/object-names.js";
 import { DamagedPart } from "../objects/pages.js";
@@ -110,13 +111,16 @@ export class ObjectReader {
   }
 }
 
+const isAborted = ({ isTransactional, baseOffset }: Frame, { aborted }: Outline): boolean =>
+  isTransactional && firstPosition(aborted.length, (at) => (aborted[at] as number) > baseOffset) % 2 === 1;
+
 function framesOf(object: OpenObject, at: number, bytes: Buffer): readonly Frame[] {
   const { folder, part, outline } = object;
   const { first, startOffset, position } = outline.blocks[at] as Block;
   try {
     const frames = decodeFrames(bytes);
     if (frames[0]?.baseOffset === startOffset && frames.at(-1)?.index === lastOf(object, at) && frames.every(({ index }, i) => index === first + i))
-      return frames;
+      return frames.map((frame) => (isAborted(frame, outline) ? { ...frame, isAborted: true } : frame));
   } catch (thrown) {
     if (!(thrown instanceof QuireError)) throw thrown;
   }

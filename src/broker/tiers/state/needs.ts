@@ -24,3 +24,10 @@ export function storedParts(replica: Pick<Replica, "machine" | "log">): readonly
   const newest = parts.at(-1);
   return newest === undefined || newest.last >= replica.log.logStart.index || isNeeded(newest, needsOf(replica)) ? parts : NONE;
 }
+
+/** Returns the log index after which, and the offset from which, entries may be read from this replica's disk. */
+export function localStartOf(replica: Pick<Replica, "machine" | "log">): { readonly index: number; readonly offset: number } {
+  const { logStart, startOffset } = replica.log;
+  const forgotten = findState(replica, TierState)?.forgottenAborts;
+  return forgotten !== undefined && forgotten.index > logStart.index ? forgotten : { index: logStart.index, offset: startOffset };
+}

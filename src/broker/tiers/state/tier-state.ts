@@ -1,14 +1,17 @@
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import type { Frame } from "../../../base/records/frame.js";
+import { CopyState } from "../../copies/state/copy-state.js";
 import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
 import { checkVersion } from "../../formats/job-index.js";
-import type { ModuleState, PartitionModule } from "../../partition/partition-module.js";
+import type { ModuleState, ModuleStates, PartitionModule } from "../../partition/partition-module.js";
+import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
 import type { StoredPart } from "./stored-part.js";
 
 /** An entry of kind `tierSteps` is a version byte and a list of these as JSON. A step with another `version` than the state has no effect. */
 export type TierStep =
   /** Replaces `count` parts from the position `at`. This adds and drops objects, and makes and opens pages. */
   | { readonly kind: "splice"; readonly version: number; readonly at: number; readonly count: number; readonly parts: readonly StoredPart[] }
+  | { readonly kind: "forget-aborts"; readonly version: number; readonly index: number; readonly offset: number }
   | ({ readonly kind: "published" } & Published)
   | { readonly kind: "damaged"; readonly version: number; readonly parts: readonly StoredPart[] };
 
@@ -33,6 +36,13 @@ export class TierState implements ModuleState {
   published: Published | undefined = undefined;
   /** The parts that were found damaged. Each replica that has their entries uploads them again. */
   damaged: readonly StoredPart[] = [];
+  /** Through this entry and before this offset, only the objects know which transactions were aborted. */
+  forgottenAborts: { readonly index: number; readonly offset: number } | undefined = undefined;
+  readonly #states: ModuleStates | undefined;
+
+  constructor(states?: ModuleStates) {
+    this.#states = states;
+  }
 
   get isEmpty(): boolean {
     return this.version === 0 && this.published === undefined;
@@ -59,8 +69,16 @@ export class TierState implements ModuleState {
     Object.assign(this, new TierState());
   }
 
+  /** The gaps of a copy stay, because they also say which groups skip a hidden batch. */
+  #forgetAborts({ index, offset }: Extract<TierStep, { kind: "forget-aborts" }>): void {
+    this.forgottenAborts = { index, offset };
+    const from = this.#states?.find(CopyState)?.copiedEnd ?? 0;
+    if (from < offset) this.#states?.find(AbortedOffsets)?.offsets.delete(from, offset);
+  }
+
   #applyStep(step: TierStep): void {
     if (step.kind === "published") this.published = step;
+    else if (step.kind === "forget-aborts") this.#forgetAborts(step);
     else if (!Array.isArray(step.parts) || !step.parts.every((part) => Number.isSafeInteger(part?.last))) throw corruptEntry("its objects are malformed");
     else if (step.kind === "damaged") this.damaged = step.parts;
     else {

@@ -1,6 +1,7 @@
 import { crc32 } from "../../../base/algorithms/crc32.js";
 import { withSlot } from "../../../base/algorithms/slots.js";
 import { offset } from "../../../base/ids.js";
+import { compactionOf } from "../../../base/topics/cleanup.js";
 import type { TopicInfo } from "../../../cluster/view.js";
 import { ChunkDirectory } from "../../compaction/chunk-directory.js";
 import type { ModuleState } from "../../partition/partition-module.js";
@@ -66,6 +67,7 @@ export class Rounds {
     const needs = { offset: Math.max(capture.needs.offset, replica.logStartOffset), index: capture.needs.index };
     await this.#drop(needs);
     if (topic().settings.tiered === true && this.#isOvertaken(capture, needs)) return;
+    if (compactionOf(topic().settings) === undefined) await this.#forgetAborts();
     await this.#publish(capture, topic(), partition);
     while (this.#garbage.length > 0) {
       await Promise.all(this.#garbage.slice(0, DELETIONS_AT_ONCE).map((name) => this.#writer.delete(name)));
@@ -156,6 +158,15 @@ export class Rounds {
     if ((machine.find(ChunkDirectory)?.lastIndex ?? 0) <= end.index) return false;
     const [oldest] = state.parts;
     return oldest === undefined || state.storedThrough() < end.index || oldest.first > firstChunk || oldest.startOffset > needs.offset;
+  }
+
+  /** Compaction forgets aborts itself, and holds frames from the disk for long. */
+  async #forgetAborts(): Promise<void> {
+    const { state, machine, replica } = this.#writer;
+    const [{ index }, { startOffset }] = [replica.log.logStart, replica.log];
+    if (index > state.storedThrough() || index <= (state.forgottenAborts?.index ?? 0)) return;
+    if ((machine.find(AbortedOffsets)?.offsets.count(0, startOffset) ?? 0) < tierLimits.abortedOffsets) return;
+    await this.#writer.commit({ kind: "forget-aborts", version: state.version, index, offset: startOffset });
   }
 
   async #publish({ end, chunks }: Capture, { assignments: _, ...topic }: TopicInfo, partition: number): Promise<void> {

@@ -16,6 +16,8 @@ import { topicRefusal } from "./topic-refusal.js";
 const LATEST = -1;
 const EARLIEST = -2;
 const LARGEST_TIMESTAMP = -3;
+const EARLIEST_LOCAL = -4;
+const LATEST_TIERED = -5;
 /** The number of lookups of one request that run at the same time. A search by time holds a batch in memory. */
 const LOOKUPS_MAX = 32;
 
@@ -42,7 +44,11 @@ export async function listOffsets(routing: Routing, request: ListOffsetsRequest,
       const { highWatermark, readableOffset, term } = await dataPlane.confirmedRange(at);
       return { offset: uncommitted ? highWatermark : readableOffset, leaderEpoch: term };
     }
-    // Later versions ask for offsets of tiered storage with these values. Some clients send them in any version.
+    if (timestamp === EARLIEST_LOCAL || timestamp === LATEST_TIERED) {
+      const { logStartOffset, tiers = { localOffset: logStartOffset, storedOffset: 0 }, term } = await dataPlane.confirmedRange(at);
+      return { offset: timestamp === EARLIEST_LOCAL ? tiers.localOffset : tiers.storedOffset - 1, leaderEpoch: term };
+    }
+    // Later versions have further values. Some clients send them in any version.
     if (timestamp < LARGEST_TIMESTAMP) return { errorCode: ErrorCode.UNSUPPORTED_VERSION };
     const search: Search = (timestampMs, from = 0) => firstRecordFrom(routing, at, { timestampMs, offset: from }, call);
     return await (timestamp === LARGEST_TIMESTAMP ? recordWithLargestTimestamp(search) : search(timestamp));

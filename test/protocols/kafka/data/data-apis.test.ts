@@ -188,10 +188,11 @@ test("an offset by time names the exact record, also after a trim within its bat
   assert.deepEqual(topics[0]?.partitions, [{ errorCode: 0, partition: 0, leaderEpoch: 0, endOffset: 7 }]);
 });
 
-test("a special timestamp of a later version of ListOffsets is refused, and not taken for a time", async () => {
+test("ListOffsets knows the special timestamps of tiers, and takes no later one for a time", async () => {
   const connection = await newTopic("special");
   await produce(connection, "special", batchAt(100));
-  for (const timestamp of [-4, -5, -6]) {
+  assert.deepEqual([(await offsetAt(connection, "special", -4)).offset, (await offsetAt(connection, "special", -5)).offset], [0, -1]);
+  for (const timestamp of [-6, -7]) {
     const { errorCode, offset } = await offsetAt(connection, "special", timestamp);
     assert.deepEqual([errorCode, offset], [ErrorCode.UNSUPPORTED_VERSION, -1]);
   }
