@@ -4,6 +4,8 @@ import { offset } from "../../../src/base/ids.js";
 import { KIB, MIB } from "../../../src/base/limits.js";
 import { abortedOffsets, compactedOffset } from "../../../src/broker/readable-range.js";
 import type { ReadOptions, Topic } from "../../../src/client/index.js";
+import { callUnary } from "../../../src/wire/call.js";
+import { produceService, transactionService } from "../../../src/wire/services.js";
 import { assertBetween, numbers } from "./scenario.js";
 import { onTierStage } from "./tier-stage.js";
 
@@ -78,14 +80,12 @@ test("damage stops a reader at its block, and is reported until the object is re
   }));
 
 test("aborted records stay hidden after the state has forgotten them", () =>
-  onTierStage(async ({ scenario, quire, topic, queue, fill, offloaded, state, replicaOn }) => {
-    const aborted = quire.transaction(async (tx) => {
-      for (const _ of numbers(1_000)) tx.send(topic, -1);
-      await tx.flush();
-      await scenario.until(() => replicaOn()?.highWatermark === 1_000);
-      throw new Error("given up");
-    });
-    await assert.rejects(aborted, /given up/);
+  onTierStage(async ({ scenario, process, topic, queue, fill, offloaded, state, replicaOn }) => {
+    const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});
+    const { producerId } = await callUnary(channel, transactionService.RegisterProducer, {});
+    const records = numbers(1_000).map(() => ({ value: Buffer.from("-1") }));
+    const { participant } = await callUnary(channel, produceService.Append, { topic: topic.name, partition: 0, records, producerId, transactional: true });
+    await callUnary(channel, transactionService.EndTransaction, { producerId, commit: false, participants: [participant] });
     await fill(20);
     await offloaded(1_010);
     await fill(1);
