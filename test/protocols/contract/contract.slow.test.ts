@@ -56,7 +56,10 @@ async function countRecords(subscription: Subscription, countMax: number): Promi
 }
 
 const auditedIn = ({ nodeId }: Scene, fields: Readonly<Record<string, unknown>>): number =>
-  cluster.audited(nodeId).filter((line) => Object.entries(fields).every(([name, value]) => line[name] === value)).length;
+  cluster
+    .audited(nodeId)
+    .filter((line) => Object.entries(fields).every(([name, value]) => (value instanceof RegExp ? value.test(String(line[name])) : line[name] === value)))
+    .length;
 
 claim("a client without credentials can neither write nor read", async (scene) => {
   assertOneOf(await scene.attempt(undefined, (client) => client.write("a")), "unauthenticated", "closed");
@@ -89,7 +92,8 @@ claim("a failed login and a denial are in the audit log, without a secret", asyn
   await scene.attempt(credentials, (client) => client.write("a"));
   for (const operation of ["read", "write"] as const) {
     const name = objects?.permissionOf(operation, scene.topic)?.name ?? scene.topic;
-    await until(() => auditedIn(scene, { event: "denied", user, operation, name }) > 0);
+    // A read may be denied for a further group of the topic.
+    await until(() => auditedIn(scene, { event: "denied", user, operation, name: new RegExp(`^${name}(-\\d+)?$`) }) > 0);
   }
   const log = JSON.stringify(cluster.audited(scene.nodeId));
   assert.ok(!log.includes(password) && !log.includes(credentials.token.slice(-20)));

@@ -32,22 +32,30 @@ export const rocketmqDriver: Driver = {
     const [topic, group] = [{ name: options.topic }, { name: `${options.topic}-${++ids}` }];
     const headers = { "x-mq-client-id": group.name, ...(id !== undefined && signedHeaders({ id, secret }, Date.now())) };
     const connection = await GrpcConnection.open({ ...options, credentials: undefined }, headers);
+    const { subscribe } = subscriptionsByPolling(async (_offset, { waits }) => {
+      const times = { invisibleDuration: { seconds: 3_600 }, longPollingTimeout: { seconds: waits ? 120 : 0 } };
+      const responses = connection.serverStream(messagingService.ReceiveMessage, { group, messageQueue: { topic }, batchSize: 1, ...times });
+      for (;;) {
+        const response = await responses.next();
+        if (response.content === "message") return [String(response.message.body)];
+        if (response.content !== "status") continue;
+        if (response.status.code === Code.MESSAGE_NOT_FOUND || response.status.code === Code.TOO_MANY_REQUESTS) return [];
+        check(response.status);
+      }
+    });
     return {
       async write(value) {
         const messages = [{ topic, body: Buffer.from(value), systemProperties: { messageId: `M${++ids}` } }];
         check((await connection.call(messagingService.SendMessage, { messages })).status);
       },
-      ...subscriptionsByPolling(async (_offset, { waits }) => {
-        const times = { invisibleDuration: { seconds: 3_600 }, longPollingTimeout: { seconds: waits ? 20 : 0 } };
-        const responses = connection.serverStream(messagingService.ReceiveMessage, { group, messageQueue: { topic }, batchSize: 1, ...times });
-        for (;;) {
-          const response = await responses.next();
-          if (response.content === "message") return [String(response.message.body)];
-          if (response.content !== "status") continue;
-          if (response.status.code === Code.MESSAGE_NOT_FOUND || response.status.code === Code.TOO_MANY_REQUESTS) return [];
-          check(response.status);
-        }
-      }),
+      subscribe,
+      async subscribeGreedily(records) {
+        const subscription = await subscribe();
+        // Any of the waiting receives may get a record, so the refused ones come last.
+        const outcomes = Promise.allSettled(Array.from({ length: records }, () => subscription.next()));
+        const values = outcomes.then((all) => all.flatMap((each) => (each.status === "fulfilled" ? [each.value] : [])));
+        return { next: async () => (await values).shift() ?? (await subscription.next()) };
+      },
       close: () => connection.close(),
     };
   },
