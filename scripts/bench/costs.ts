@@ -36,7 +36,7 @@ export const probeMeter =
 
 /** A meter for servers that have no probe. */
 export const cpuMeter =
-  (servers: readonly Program[], noun: string): Meter =>
+  (servers: readonly Pick<Program, "pid">[], noun: string): Meter =>
   async (work) => {
     const cpuUs = (): number => servers.reduce((sum, server) => sum + cpuUsOf(server), 0);
     const beforeUs = cpuUs();
@@ -45,7 +45,7 @@ export const cpuMeter =
   };
 
 /** NaN on systems without `/proc`. */
-function cpuUsOf({ pid }: Program): number {
+function cpuUsOf({ pid }: Pick<Program, "pid">): number {
   const file = `/proc/${pid}/stat`;
   // User and system time are the fields 11 and 12 after the name, which may contain spaces.
   const fields = existsSync(file) ? readFileSync(file, "latin1").split(") ")[1]?.split(" ") : undefined;

@@ -10,10 +10,11 @@ export type Sides = readonly [own: SidePlan, ...others: SidePlan[]];
 export function planSides(scenario: string, { against, setup }: Pick<Options, "against" | "setup">): Sides {
   const own: SidePlan = { name: "this build", scenario, peer: undefined, setup: { ...setup, build: buildIn(ROOT) } };
   const planOther = (name: string): SidePlan => {
-    if (SCENARIOS.has(name)) return { ...own, name, scenario: name };
     const peer = PEERS.find((each) => each === name);
-    if (peer !== undefined && SCENARIOS.get(scenario)?.peers?.[peer] === undefined) throw new Error(`${scenario} has no peer ${peer}; --list shows the peers`);
-    if (peer !== undefined) return { ...own, name, peer };
+    // A peer comes first, because `rocketmq` also names a scenario.
+    if (peer !== undefined && SCENARIOS.get(scenario)?.peers?.[peer] !== undefined) return { ...own, name, peer };
+    if (SCENARIOS.has(name)) return { ...own, name, scenario: name };
+    if (peer !== undefined) throw new Error(`${scenario} has no peer ${peer}; --list shows the peers`);
     const build = findBuild(name);
     if (build === undefined) throw new Error(`--against ${name} is not a commit, a checkout, a peer or a scenario`);
     return { ...own, name, setup: { ...setup, build } };

@@ -23,7 +23,7 @@ export interface Setup {
   readonly devices: number | undefined;
 }
 
-export const PEERS = ["kafka", "bullmq", "rabbitmq", "mosquitto", "nats", "baseline"] as const;
+export const PEERS = ["kafka", "bullmq", "rabbitmq", "mosquitto", "nats", "rocketmq", "baseline"] as const;
 export type Peer = (typeof PEERS)[number];
 
 export interface Scenario {
@@ -33,8 +33,8 @@ export interface Scenario {
   readonly command?: string;
   /** The same load on other systems. Their figures have the same labels. */
   readonly peers?: Readonly<Partial<Record<Peer, Load>>>;
-  /** Returns what this machine lacks for the scenario, if anything. */
-  readonly obstacle?: () => string | undefined;
+  /** Returns what this machine lacks for a side of the scenario, if anything. */
+  readonly obstacle?: (peer: Peer | undefined) => string | undefined;
 }
 
 /** The result of some seconds of load. `count` is the number of records, jobs or transactions, by which costs are divided. */

@@ -1,10 +1,12 @@
 /** All scenarios of `npm run bench`. Each backs a figure of the manual, or measures a property on which users rely. */
 
+import { missingJava } from "./java.js";
 import { delayedJobs, flows, jobs } from "./loads/jobs.js";
-import { type JavaLoad, javaClients, javaTools, missingJava, onKafka, onQuire } from "./loads/kafka-clients.js";
+import { type JavaLoad, javaClients, javaTools, onKafka, onQuire } from "./loads/kafka-clients.js";
 import { mqttFanOut, mqttFleet, mqttIdle, mqttPairs, mqttPublish } from "./loads/mqtt.js";
 import { compaction, grow, rollingRestart, scrape } from "./loads/operations.js";
 import { catchUp, coldRead, failover, idlePartitions, overTls, replace, restart, steady, throughOneAddress } from "./loads/quire-bench.js";
+import { rocketmq } from "./loads/rocketmq.js";
 import { startup, testClusters } from "./loads/startup.js";
 import { filteredRead, manyConnections, streams } from "./loads/streams.js";
 import { smallTransactions, transform } from "./loads/transactions.js";
@@ -73,6 +75,8 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     "mqtt-fan-out": { title: "One publisher and 1,000 subscribers on one broker, QoS 0; each delivery counts", ...mqttFanOut },
     "mqtt-idle": { title: "Idle MQTT connections with a subscription each on one broker (default: 14,000)", ...mqttIdle },
     "mqtt-fleet": { title: "A broker with offline sessions and retained names is killed (default: 100,000 each)", load: mqttFleet },
+
+    rocketmq: { title: "64 senders that await each 1 KiB message and a push consumer, with RocketMQ's Java client", ...rocketmq },
 
     failover: { title: "A leader is killed at 20,000 records/s", ...failover },
     "cold-read": { title: "5 GB are read from disk beside a producer", ...coldRead },

@@ -1,17 +1,15 @@
 /** The loads of Kafka's Java client, which run against Quire and against Kafka. */
-import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ROOT } from "../builds.js";
 import { startCluster } from "../cluster.js";
+import { askerOf, missingJava } from "../java.js";
 import { kafkaClassPath, startKafka } from "../peers/kafka.js";
-import { runProgram, startProgram } from "../programs.js";
+import { startProgram } from "../programs.js";
 import { type Load, type Meter, type Setup, type Turn, type Work, warmUp } from "../scenario.js";
 
 const PROGRAM = join(ROOT, "scripts", "bench", "loads", "KafkaLoad.java");
-const JAVA_VERSION_MIN = 17;
 /** With the brokers' settings, a client spends more than half of its time on garbage, because each batch of 512 KiB is a humongous object for G1. */
 const CLIENT_HEAP = ["-Xms3g", "-Xmx3g", "-Xmn2g", "-XX:+UseParallelGC"];
 /** Java needs this long to compile Kafka and its tools on two cores. After one minute, Kafka has only two thirds of its later rate. */
@@ -34,12 +32,6 @@ interface Brokers {
   readonly addresses: readonly string[];
   readonly meter: Meter;
   readonly onTopic?: (name: string) => Promise<unknown>;
-}
-
-export function missingJava(): string | undefined {
-  const version = Number(/^javac (\d+)/.exec(spawnSync("javac", ["-version"], { encoding: "utf8" }).stdout ?? "")?.[1] ?? 0);
-  if (version < JAVA_VERSION_MIN) return `needs a JDK ${JAVA_VERSION_MIN} or later`;
-  return spawnSync("mvn", ["-version"]).status === 0 ? undefined : "needs Maven, which downloads Kafka";
 }
 
 /** Kafka's tools take a number of records instead of a time, so each stream is sized by the speed of the previous one. */
@@ -66,15 +58,7 @@ export const javaClients: JavaLoad = async ({ ask, createTopic }, setup) => {
 
 async function warmUpJava(setup: Setup, load: JavaLoad, { addresses, meter, onTopic }: Brokers): Promise<Turn> {
   const java = startProgram("java", [...CLIENT_HEAP, ...kafkaClassPath(), PROGRAM, addresses.join(","), String(setup.fsync)]);
-  const answers = createInterface(java.stdout)[Symbol.asyncIterator]();
-  const ask: Java["ask"] = async (command) => {
-    java.stdin.write(`${command}\n`);
-    const answer = await answers.next();
-    if (answer.done === true) throw new Error(`KafkaLoad.java has ended without an answer to "${command}"`);
-    // Writes that are left in the page cache would slow down the next side.
-    await runProgram("sync", []);
-    return JSON.parse(answer.value);
-  };
+  const ask: Java["ask"] = askerOf(java, "KafkaLoad.java");
   const createTopic = async (): Promise<string> => {
     const name = `load-${randomUUID()}`;
     await ask(`create ${name}`);
