@@ -36,6 +36,7 @@ const options = await yargs(hideBin(process.argv))
     compaction: { type: "boolean", default: false, describe: "Clients use a compacted topic, with tombstones and tables. The pace is then 1" },
     amqp: { type: "boolean", default: false, describe: "Clients speak AMQP 0-9-1, with stored and temporary queues. The pace is then 1" },
     mqtt: { type: "boolean", default: false, describe: "Clients are MQTT devices, with sessions, wills and retained messages. The pace is then 1" },
+    rocketmq: { type: "boolean", default: false, describe: "Clients speak RocketMQ, with all kinds of messages and consumers. The pace is then 1" },
     jobs: { type: "boolean", default: false, describe: "Clients use flows, results, job ids, limits for tenants and a schedule. The pace is then 1" },
     processes: { type: "number", requiresArg: true, default: 2, describe: "Number of processes" },
     lines: { type: "number", requiresArg: true, default: 400, describe: "With --seed: number of lines from the end of the trace to print" },
@@ -43,9 +44,9 @@ const options = await yargs(hideBin(process.argv))
   .example("$0 --seed 42", "repeat one run")
   .example("$0 --seeds 1..500 --minutes 5 --processes 2", "run many seeds")
   .check(
-    ({ queues, transactions, compaction, amqp, mqtt, jobs }) =>
-      [queues, transactions, compaction, amqp, mqtt, jobs].filter(Boolean).length <= 1 ||
-      "use one of --queues, --transactions, --compaction, --amqp, --mqtt and --jobs",
+    ({ queues, transactions, compaction, amqp, mqtt, rocketmq, jobs }) =>
+      [queues, transactions, compaction, amqp, mqtt, rocketmq, jobs].filter(Boolean).length <= 1 ||
+      "use one of --queues, --transactions, --compaction, --amqp, --mqtt, --rocketmq and --jobs",
   )
   .strict()
   .version(false)
@@ -55,7 +56,7 @@ if (options.seed !== undefined) await repeatRun(options.seed);
 else await runMany([...new Set(options.seeds.split(",").flatMap(seedsOf))]);
 
 async function repeatRun(seed: number): Promise<void> {
-  const { minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, jobs, operations } = options;
+  const { minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, rocketmq, jobs, operations } = options;
   const mode = options.mode === "both" ? modeOf(seed) : options.mode;
   const outcome = await new ClusterSimulation({
     seed,
@@ -68,6 +69,7 @@ async function repeatRun(seed: number): Promise<void> {
     compaction,
     amqp,
     mqtt,
+    rocketmq,
     jobs,
     operations,
     linesMax: Math.max(0, options.lines),
@@ -77,15 +79,45 @@ async function repeatRun(seed: number): Promise<void> {
   console.log(summaryOf({ seeds: 1, tally: outcome.tally, violations: outcome.violation === undefined ? 0 : 1 }));
   if (outcome.violation === undefined) return;
   console.error(
-    reportOf({ seed, mode, minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, jobs, operations, report: outcome.violation.report() }),
+    reportOf({
+      seed,
+      mode,
+      minutes,
+      pace,
+      brokers,
+      queues,
+      transactions,
+      compaction,
+      amqp,
+      mqtt,
+      rocketmq,
+      jobs,
+      operations,
+      report: outcome.violation.report(),
+    }),
   );
   process.exitCode = 1;
 }
 
 async function runMany(seeds: readonly number[]): Promise<void> {
-  const { mode, minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, jobs, operations, processes } = options;
+  const { mode, minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, rocketmq, jobs, operations, processes } = options;
   const total = await runSeeds(
-    { seeds, processes, minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, jobs, operations, mode: mode === "both" ? modeOf : () => mode },
+    {
+      seeds,
+      processes,
+      minutes,
+      pace,
+      brokers,
+      queues,
+      transactions,
+      compaction,
+      amqp,
+      mqtt,
+      rocketmq,
+      jobs,
+      operations,
+      mode: mode === "both" ? modeOf : () => mode,
+    },
     (failure) => console.error(`${reportOf(failure)}\n`),
   );
   console.log(summaryOf(total));

@@ -5,7 +5,7 @@ import { type Mutant, PARTS } from "../../test/simulation/mutants/mutant.js";
 import { failsTests } from "./failing-tests.js";
 import { MutantBuild } from "./mutant-build.js";
 import { runSeeds, seedsFrom } from "./run-seeds.js";
-import type { Failure } from "./seed-report.js";
+import { type Failure, WORKLOADS } from "./seed-report.js";
 
 const HELP = `Builds the code with one deliberate mistake at a time, and runs the simulation until it finds the mistake.
 A few mistakes are left to other tests, which are run instead.
@@ -27,8 +27,6 @@ const options = await yargs(hideBin(process.argv))
   .version(false)
   .parseAsync();
 
-/** The option of `npm run sim` that selects the clients. */
-const WORKLOADS = ["queues", "transactions", "compaction", "amqp", "mqtt", "jobs", "operations"] as const;
 type Workload = (typeof WORKLOADS)[number] | undefined;
 
 interface Finding {

@@ -20,6 +20,7 @@ export interface SeedsOptions {
   readonly compaction?: boolean | undefined;
   readonly amqp?: boolean | undefined;
   readonly mqtt?: boolean | undefined;
+  readonly rocketmq?: boolean | undefined;
   readonly jobs?: boolean | undefined;
   readonly operations?: boolean | undefined;
   /** Whether to start no more seeds after a violation. */
@@ -44,6 +45,7 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
     compaction,
     amqp,
     mqtt,
+    rocketmq,
     jobs,
     operations,
     stopAtFirst = false,
@@ -59,7 +61,7 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
     try {
       for (const seed of unstarted) {
         if (stopAtFirst && violations > 0) return;
-        const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, jobs, operations };
+        const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, rocketmq, jobs, operations };
         const answer = await child.call("run", task);
         done += 1;
         addTally(tally, answer.tally);

@@ -25,7 +25,7 @@ export function summaryOf({ seeds, violations, tally, realMs }: Total): string {
   const transactions = `${figure(tally.transactions)} transactions (${figure(tally.committedRecords)} records committed, ${figure(tally.abortedRecords)} aborted), `;
   const moves = `${figure(tally.movedReplicas)} replicas moved away, ${figure(tally.removedBrokers)} brokers removed, `;
   const compaction = `${figure(tally.keyedRecords)} records with keys (${figure(tally.compactedRecords)} removed by compaction, ${figure(tally.views)} views compared), `;
-  const protocols = (["amqp", "mqtt", "jobs"] as const).map((protocol) => {
+  const protocols = (["amqp", "mqtt", "rocketmq", "jobs"] as const).map((protocol) => {
     const counts = Object.entries(tally[protocol]).map(([what, count]) => `${figure(count)} ${what}`);
     return counts.length === 0 ? "" : `${protocol.toUpperCase()} (${counts.join(", ")}), `;
   });
@@ -40,7 +40,11 @@ export interface Failure extends PlanOptions {
   readonly report: string;
 }
 
-export function reportOf({ seed, mode, minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, jobs, operations, report }: Failure): string {
-  const fixed = `${pace === undefined ? "" : ` --pace ${pace}`}${brokers === undefined ? "" : ` --brokers ${brokers}`}${queues === true ? " --queues" : ""}${transactions === true ? " --transactions" : ""}${compaction === true ? " --compaction" : ""}${amqp === true ? " --amqp" : ""}${mqtt === true ? " --mqtt" : ""}${jobs === true ? " --jobs" : ""}${operations === true ? " --operations" : ""}`;
+/** The options of `npm run sim` that select the clients. */
+export const WORKLOADS = ["queues", "transactions", "compaction", "amqp", "mqtt", "rocketmq", "jobs", "operations"] as const;
+
+export function reportOf({ seed, mode, minutes, pace, brokers, report, ...options }: Failure): string {
+  const workloads = WORKLOADS.map((name) => (options[name] === true ? ` --${name}` : "")).join("");
+  const fixed = `${pace === undefined ? "" : ` --pace ${pace}`}${brokers === undefined ? "" : ` --brokers ${brokers}`}${workloads}`;
   return `VIOLATION in seed ${seed}\nto repeat it: npm run sim -- --seed ${seed} --mode ${mode} --minutes ${minutes}${fixed}\n${report}`;
 }

@@ -28,6 +28,7 @@ export const PARTS = [
   "compaction",
   "amqp",
   "mqtt",
+  "rocketmq",
   "jobs",
   "operations",
   "streams",

@@ -83,3 +83,12 @@ test("a run with MQTT devices repeats too, and has resumed sessions", async () =
   assert.equal(again.hash, first.hash);
   assert.ok((first.tally.mqtt["resumed sessions"] ?? 0) > 0, JSON.stringify(first.tally));
 });
+
+test("a run with RocketMQ clients repeats too, and has redeliveries and checks of half messages", async () => {
+  const run = { ...RUN, seed: 1, minutes: 0.1, rocketmq: true };
+  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
+
+  assert.equal(first.violation, undefined);
+  assert.equal(again.hash, first.hash);
+  for (const figure of ["redeliveries", "checks"]) assert.ok((first.tally.rocketmq[figure] ?? 0) > 0, JSON.stringify(first.tally));
+});

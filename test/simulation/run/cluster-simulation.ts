@@ -29,6 +29,8 @@ import { planOf } from "./plan-of.js";
 import { ProducerObserver } from "./producer-observer.js";
 import { QueueClients } from "./queues/queue-clients.js";
 import { QueueObserver } from "./queues/queue-observer.js";
+import { RocketmqClients } from "./rocketmq/rocketmq-clients.js";
+import { ROCKETMQ_FLAGS } from "./rocketmq/rocketmq-plan.js";
 import { SimBroker } from "./sim-broker.js";
 import { type SimClient, timingOptions } from "./sim-client.js";
 import { emptyTally, type Tally } from "./tally.js";
@@ -79,6 +81,7 @@ export class ClusterSimulation {
   readonly compaction: CompactionClients | undefined;
   readonly amqp: AmqpClients | undefined;
   readonly mqtt: MqttClients | undefined;
+  readonly rocketmq: RocketmqClients | undefined;
   readonly jobs: JobsClients | undefined;
   readonly tally = emptyTally();
   readonly #faults: FaultInjector;
@@ -130,6 +133,7 @@ export class ClusterSimulation {
       new CompactionClients({ world, network, plan: plan.compaction, brokers, connect, observer: compactionObserver, isReady });
     this.amqp = plan.amqp && new AmqpClients({ world, network, plan: plan.amqp, brokers: this.brokers, isReady });
     this.mqtt = plan.mqtt && new MqttClients({ world, network, plan: plan.mqtt, brokers: this.brokers, onViolation });
+    this.rocketmq = plan.rocketmq && new RocketmqClients({ world, network, plan: plan.rocketmq, brokers: this.brokers, onViolation });
     this.jobs = plan.jobs && jobsObserver && new JobsClients({ world, network, plan: plan.jobs, brokers, connect, observer: jobsObserver });
     const others = [...(this.queues?.senders ?? []), ...(this.transactions?.others ?? []), ...(this.compaction?.writers ?? [])];
     this.clients = [...createWorkload({ world, network, plan, brokers, recorder }), ...others, ...this.#finishers];
@@ -158,6 +162,7 @@ export class ClusterSimulation {
     this.compaction?.observer.addTo(tally);
     this.amqp?.addTo(tally);
     Object.assign(tally.mqtt, this.mqtt?.ledger.figures);
+    Object.assign(tally.rocketmq, this.rocketmq?.ledger.figures);
     Object.assign(tally.jobs, this.observer.options.jobs?.figures);
     return { hash: world.trace.hash, tally, violation, lines: world.trace.lines() };
   }
@@ -168,21 +173,15 @@ export class ClusterSimulation {
 
   /** The clients that go on after the faults, until they have processed all records. */
   get #finishers(): SimClient[] {
-    const others = [
-      this.queues?.finishers,
-      this.transactions?.finishers,
-      this.compaction?.finishers,
-      this.amqp?.clients,
-      this.mqtt?.clients,
-      this.jobs?.clients,
-    ];
-    return [...this.groups.clients, ...others.flatMap((clients) => clients ?? [])];
+    const finishers = [this.queues, this.transactions, this.compaction].flatMap((workload) => workload?.finishers ?? []);
+    const others = [this.amqp, this.mqtt, this.rocketmq, this.jobs].flatMap((workload) => workload?.clients ?? []);
+    return [...this.groups.clients, ...finishers, ...others];
   }
 
   async #run(): Promise<void> {
     for (const broker of this.brokers) broker.start();
     for (const client of [this.operator.client, ...this.clients]) client.start();
-    if (!(await this.#until(() => this.operator.isReady && (this.amqp ?? this.mqtt ?? this.jobs)?.isReady !== false)))
+    if (!(await this.#until(() => this.operator.isReady && (this.amqp ?? this.mqtt ?? this.rocketmq ?? this.jobs)?.isReady !== false)))
       throw this.#timeout("the cluster starts and the topics are created");
     this.#faults.start();
     this.#changes?.client.start();
@@ -212,6 +211,7 @@ export class ClusterSimulation {
     this.compaction?.faultsEnded();
     this.amqp?.faultsEnded();
     this.mqtt?.faultsEnded();
+    this.rocketmq?.faultsEnded();
     this.jobs?.faultsEnded();
     for (const client of clients) client.end();
     const isAnswered = await this.#until(() => clients.every(({ isDone }) => isDone));
@@ -232,7 +232,7 @@ export class ClusterSimulation {
     }
     if (!isRead) throw this.#timeout("every partition has a leader and can be read");
     // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in it.
-    if ((this.queues ?? this.transactions ?? this.compaction ?? this.amqp ?? this.mqtt ?? this.jobs) === undefined)
+    if ((this.queues ?? this.transactions ?? this.compaction ?? this.amqp ?? this.mqtt ?? this.rocketmq ?? this.jobs) === undefined)
       await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
     while (!(await this.#compareReplicas()));
   }
@@ -309,7 +309,7 @@ export class ClusterSimulation {
   }
 
   async #reachGoals(mustServe: boolean): Promise<void> {
-    for (const [claim, obstacles] of (this.mqtt ?? this.jobs)?.goals() ?? []) {
+    for (const [claim, obstacles] of (this.mqtt ?? this.rocketmq ?? this.jobs)?.goals() ?? []) {
       if (await this.#until(() => obstacles().length === 0, mustServe ? SETTLE_MS : SETTLE_MS / 8)) continue;
       if (!mustServe || mayHaveHalted(this.#managers())) return;
       throw this.#timeout(`${claim} (${obstacles().join("; ")})`);
@@ -387,7 +387,8 @@ export class ClusterSimulation {
           // A group that expired would process its records again.
           keepsGroups: plan.transactions !== undefined || plan.compaction !== undefined,
           compactionMemoryBytes: plan.compaction?.memoryBytes,
-          listeners: (["amqp", "mqtt"] as const).filter((protocol) => plan[protocol] !== undefined),
+          listeners: (["amqp", "mqtt", "rocketmq"] as const).filter((protocol) => plan[protocol] !== undefined),
+          ...(plan.rocketmq && { flags: ROCKETMQ_FLAGS }),
           observer,
           onDeath: (broker) => this.#faults.keeper.startSoon(broker),
           onEnd: (broker, reason) => this.#faults.keeper.ended(broker, reason),

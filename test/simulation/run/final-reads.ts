@@ -40,8 +40,8 @@ export class FinalReads {
       for (let partition = 0; partition < partitions; partition++) {
         const name = `${topic}/${partition}`;
         const read = this.#reads.get(name);
-        // The sends of a run with `--jobs` are not in the history.
-        if (read === undefined || plan.jobs !== undefined) this.#simulation.recorder.deleted(name);
+        // The sends of a run with `--jobs` or `--rocketmq` are not in the history.
+        if (read === undefined || (plan.jobs ?? plan.rocketmq) !== undefined) this.#simulation.recorder.deleted(name);
         else this.#simulation.recorder.finalRead(read);
       }
     }

@@ -5,13 +5,14 @@ import { withJobs } from "./jobs/jobs-plan.js";
 import { withMqtt } from "./mqtt/mqtt-plan.js";
 import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
 import { withQueues } from "./queues/queue-plan.js";
+import { withRocketmq } from "./rocketmq/rocketmq-plan.js";
 import { withTransactions } from "./transactions/transaction-plan.js";
 
-const WITH_CLIENTS = { amqp: withAmqp, mqtt: withMqtt, compaction: withCompaction, jobs: withJobs };
+const WITH_CLIENTS = { amqp: withAmqp, mqtt: withMqtt, rocketmq: withRocketmq, compaction: withCompaction, jobs: withJobs };
 
 /** Draws the plan for the clients that the options select. */
 export function planOf(world: World, options: PlanOptions): Plan {
-  const kind = (["amqp", "mqtt", "compaction", "jobs"] as const).find((each) => options[each] === true);
+  const kind = (["amqp", "mqtt", "rocketmq", "compaction", "jobs"] as const).find((each) => options[each] === true);
   if (kind !== undefined) {
     const random = world.random(`${kind} plan`);
     const brokers = options.brokers ?? (random.oneIn(8) ? 4 + random.below(2) : 3);

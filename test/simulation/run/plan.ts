@@ -9,6 +9,7 @@ import { drawGroups, type GroupPlan } from "./group-plan.js";
 import type { JobsPlan } from "./jobs/jobs-plan.js";
 import type { MqttPlan } from "./mqtt/mqtt-plan.js";
 import type { QueuesPlan } from "./queues/queue-plan.js";
+import type { RocketmqPlan } from "./rocketmq/rocketmq-plan.js";
 import type { TransactionsPlan } from "./transactions/transaction-plan.js";
 
 /**
@@ -89,6 +90,8 @@ export interface Plan {
   readonly amqp?: AmqpPlan;
   /** Set only in a run with `PlanOptions.mqtt`. */
   readonly mqtt?: MqttPlan;
+  /** Set only in a run with `PlanOptions.rocketmq`. */
+  readonly rocketmq?: RocketmqPlan;
   /** Set only in a run with `PlanOptions.jobs`. */
   readonly jobs?: JobsPlan;
   /** The mean time between two faults of each kind. Kinds without a time do not happen. */
@@ -128,6 +131,8 @@ export interface PlanOptions {
   readonly amqp?: boolean | undefined;
   /** Whether the clients speak MQTT. */
   readonly mqtt?: boolean | undefined;
+  /** Whether the clients speak RocketMQ. */
+  readonly rocketmq?: boolean | undefined;
   /** Whether the clients use flows, results, job ids and limits for tenants. */
   readonly jobs?: boolean | undefined;
 }

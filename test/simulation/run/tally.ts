@@ -34,6 +34,8 @@ export interface Tally {
   amqp: Record<string, number>;
   /** The same for MQTT devices. */
   mqtt: Record<string, number>;
+  /** The same for RocketMQ clients. */
+  rocketmq: Record<string, number>;
   /** The same for a run with `--jobs`. */
   jobs: Record<string, number>;
 }
@@ -64,11 +66,13 @@ export const emptyTally = (): Tally => ({
   faults: {},
   amqp: {},
   mqtt: {},
+  rocketmq: {},
   jobs: {},
 });
 
 export function addTally(to: Tally, more: Tally): void {
-  for (const key of Object.keys(more) as (keyof Tally)[]) if (key !== "faults" && key !== "amqp" && key !== "mqtt" && key !== "jobs") to[key] += more[key];
-  for (const key of ["faults", "amqp", "mqtt", "jobs"] as const)
+  for (const key of Object.keys(more) as (keyof Tally)[])
+    if (key !== "faults" && key !== "amqp" && key !== "mqtt" && key !== "rocketmq" && key !== "jobs") to[key] += more[key];
+  for (const key of ["faults", "amqp", "mqtt", "rocketmq", "jobs"] as const)
     for (const [kind, count] of Object.entries(more[key])) to[key][kind] = (to[key][kind] ?? 0) + count;
 }

@@ -2,7 +2,6 @@
 import { RetainedState } from "../../../../src/broker/mqtt/retained/retained-state.js";
 import { CoordinatorState } from "../../../../src/broker/mqtt/sessions/coordinator-state.js";
 import { findState } from "../../../../src/broker/partition/partition-state.js";
-import type { Complain } from "../../checkers/mqtt/message-ledger.js";
 import type { SimBroker } from "../sim-broker.js";
 
 export const mqttStateOf = (replica: Parameters<typeof findState>[0]) => findState(replica, CoordinatorState) ?? findState(replica, RetainedState);
@@ -26,18 +25,4 @@ export function leftovers(brokers: readonly SimBroker[], { withSessions = false 
     });
     return [...ofCoordinators, ...named(`host ${nodeId}`, routing?.mqtt.sessions.memory ?? {})];
   });
-}
-
-/** Returns a function that compares each replica with all that it has seen at the same index. */
-export function stateComparer(brokers: readonly SimBroker[], complain: Complain): () => void {
-  const seen = new Map<string, Buffer>();
-  return () => {
-    for (const replica of brokers.flatMap(({ replicas }) => [...(replicas?.all() ?? [])])) {
-      const state = mqttStateOf(replica);
-      if (state === undefined || state.isEmpty || replica.failure !== undefined) continue;
-      const [place, content] = [`replica set ${replica.replicaSetId} at index ${replica.appliedIndex}`, state.encode()];
-      if (seen.get(place)?.equals(content) === false) complain("all replicas have the same sessions and retained messages", `${place} differs`);
-      seen.set(place, content);
-    }
-  };
 }

@@ -4,10 +4,12 @@ import { Closed, RawClient } from "../../../support/mqtt/raw-client.js";
 import { MessageLedger } from "../../checkers/mqtt/message-ledger.js";
 import { Violation } from "../../checkers/violation.js";
 import type { World } from "../../kernel/world.js";
+import { moveLeader } from "../move-leader.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import type { SimBroker } from "../sim-broker.js";
 import { type ClientLife, SimClient, type SocketLife } from "../sim-client.js";
-import { leftovers, mqttStateOf, stateComparer } from "./broker-states.js";
+import { stateComparer } from "../state-comparer.js";
+import { leftovers, mqttStateOf } from "./broker-states.js";
 import { Device } from "./device.js";
 import { MAPPED, type MqttPlan } from "./mqtt-plan.js";
 import { prepareMqtt } from "./prepare-mqtt.js";
@@ -43,7 +45,7 @@ export class MqttClients {
     this.ledger = new MessageLedger((invariant, actual) =>
       onViolation(new Violation({ invariant, subject: "MQTT", expected: "no exception", actual, evidence: [] })),
     );
-    this.#compare = stateComparer(brokers, this.ledger.complain);
+    this.#compare = stateComparer(brokers, mqttStateOf, (text) => this.ledger.complain("all replicas have the same sessions and retained messages", text));
     this.#devices = plan.devices.map((each) => new Device(each, this.ledger));
     this.clients = [
       new SimClient({ world, network, name: "installer", brokers: brokers.map(({ address }) => address), work: (life) => this.#install(life) }),
@@ -92,17 +94,10 @@ export class MqttClients {
     }
   }
 
-  /** The operator cannot name the topic of the coordinators. */
   #transferLeaders(random: RandomStream): void {
     const { world, brokers, plan } = this.#options;
     if (this.#phase !== "faults") return;
-    const { process, replicas } = random.pick(brokers) as SimBroker;
-    const leader = random.pick([...(replicas?.all() ?? [])].filter((replica) => replica.serving && mqttStateOf(replica) !== undefined));
-    const to = random.pick(leader?.configuration.voters.filter(({ replicaId }) => replicaId !== leader.replicaId) ?? []);
-    const transfer = async (): Promise<void> => {
-      if (to !== undefined && (await leader?.transfer(to.replicaId))) this.ledger.count("moved leaders");
-    };
-    process?.world.after(0, "fault", () => void transfer().catch(ignoreRefusal), process);
+    moveLeader(brokers, random, { stateOf: mqttStateOf, onMoved: () => this.ledger.count("moved leaders") });
     world.after(random.between(0, 2 * plan.transferMs), "fault", () => this.#transferLeaders(random));
   }
 
