@@ -28,6 +28,8 @@ export interface RocketmqEdge {
 export type RocketmqCall = SessionCall & {
   /** The header `x-mq-client-id`, which is unique for each client object. Never empty. */
   readonly clientId: string;
+  /** Orders the receives of one client. Other calls lack it. */
+  readonly sentAt?: string;
 };
 
 /** The status of the response defaults to OK. @throws Refusal, QuireError */

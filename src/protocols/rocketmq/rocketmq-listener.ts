@@ -8,7 +8,7 @@ import type { Counter, Metrics } from "../../base/ports.js";
 import { GrpcListener, type GrpcListenerParts } from "../../listener/grpc/grpc-listener.js";
 import type { ServerStream } from "../../listener/grpc/server-stream.js";
 import type { Listener } from "../../listener/listener.js";
-import { clientIdIn, withNamespace } from "./call-headers.js";
+import { clientIdIn, sentAtIn, withNamespace } from "./call-headers.js";
 import { createConsumers } from "./consume/consumers.js";
 import { LOGIN_MESSAGES, secretOf } from "./credentials.js";
 import type { ReceiveHandler, RocketmqCall, RocketmqEdge, RocketmqSettings, TelemetryHandler } from "./edge.js";
@@ -107,7 +107,7 @@ function serveReceive(
   return (grpcCall) => {
     const { metadata } = grpcCall;
     const answer = async (stream: ServerStream<ReceiveMessageResponse>, request: ReceiveMessageRequest): Promise<void> => {
-      const call = { ...stream.session, clientId: clientIdIn(metadata) };
+      const call = { ...stream.session, clientId: clientIdIn(metadata), sentAt: sentAtIn(metadata) };
       const { address } = call.caller;
       if (!unsent.hasRoom(address)) await new Promise<void>((resume) => onAbort(call.signal, unsent.whenRoom(address, resume)));
       const received = await handle(edge, withNamespace(request, metadata), call);

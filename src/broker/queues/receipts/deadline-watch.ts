@@ -49,10 +49,11 @@ export class DeadlineWatch {
     this.#overdue = overdue;
   }
 
-  /** Returns the lease of another call of the attempt. It may not be applied yet. */
-  formerLeaseOf({ id, call }: Attempt): number | undefined {
+  /** Returns the lease of an earlier call of the attempt. It may not be applied yet. */
+  formerLeaseOf({ id, call, sentAt }: Attempt): number | undefined {
     const lease = this.#byAttempt.get(id);
-    return lease?.attempt?.call === call ? undefined : lease?.id;
+    // A call that the client has given up can arrive after its repetition, whose jobs the client is working on.
+    return lease?.attempt && lease.attempt.call !== call && lease.attempt.sentAt <= sentAt ? lease.id : undefined;
   }
 
   /** Adds a proposed lease. Its time begins with `start`, when the worker gets the jobs. */

@@ -10,6 +10,8 @@ export interface Deadline {
 export interface Attempt {
   readonly id: string;
   readonly call: string;
+  /** Sorts the calls in the order in which the client has sent them. Equal texts leave the order open. */
+  readonly sentAt: string;
 }
 
 /** The deadlines of a lease that no worker renews. */

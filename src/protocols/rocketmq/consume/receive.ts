@@ -98,7 +98,7 @@ function receiptTermsOf(
   const worker = workerOf(call);
   if (!attemptId) return { worker, filterVersion };
   const id = createHash("sha256").update(`${worker}\n${attemptId}`).digest("base64").slice(0, 16);
-  return { worker, filterVersion, attempt: { id, call: routing.random.below(2 ** 32).toString(36) } };
+  return { worker, filterVersion, attempt: { id, call: routing.random.below(2 ** 32).toString(36), sentAt: call.sentAt ?? "" } };
 }
 
 /** A receive looks once before it joins a line, so that the consumers of a busy group take side by side. */

@@ -48,6 +48,17 @@ describe("a push consumer", () => {
       assert.deepEqual(textsOf(await consumer(1, { topic: `${topic.name}%Billing%dead` }).receive()), ["1#1"]);
     }));
 
+  it("keeps its messages when a call that it has given up arrives after the repetition", () =>
+    onStage(async ({ topic, consumer }) => {
+      await topic.send(1);
+      const receiveSentAt = async (time: string) => {
+        const pushed = consumer(1, { clientId: "a" });
+        pushed.client.metadata.set("x-mq-date-time", `20270131T${time}Z`);
+        return textsOf(await pushed.receive({ ...PUSHED, attemptId: "x", waitMs: 2_000 }));
+      };
+      assert.deepEqual([await receiveSentAt("120030"), await receiveSentAt("120000"), await receiveSentAt("120100")], [["1#1"], [], ["1#1"]]);
+    }));
+
   it("retries after the group's back-off at least, until the attempts are used up", () =>
     onStage(async ({ scenario, topic, queue, consumer }) => {
       await queue.create({ retries: { attempts: 2, delayMsMin: 2_000 } });

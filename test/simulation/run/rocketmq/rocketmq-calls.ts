@@ -79,7 +79,9 @@ export class RocketmqCalls {
   }
 
   #limits(waitMs: number) {
-    return { metadata: this.#metadata, deadline: this.#options.process.clock.wallMs() + waitMs + CALL_MS };
+    const nowMs = this.#options.process.clock.wallMs();
+    this.#metadata.set("x-mq-date-time", new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, ""));
+    return { metadata: this.#metadata, deadline: nowMs + waitMs + CALL_MS };
   }
 
   #check(path: string, status: Status | null, expected: readonly number[]): void {

@@ -6,6 +6,8 @@ import { type RocketmqGroup, TOPIC } from "./rocketmq-plan.js";
 
 const topic = { name: TOPIC };
 const WAIT_MS = 5_000;
+/** The pause of the official clients. */
+const FAILED_RECEIVE_MS = 1_000;
 /** The invisible time that a consumer sets after a failure. */
 const BACKOFF_MS = 100;
 /** A push consumer keeps a message at least this long, even if it loses all connections. */
@@ -26,7 +28,7 @@ export async function consume(life: RocketmqLife, group: RocketmqGroup): Promise
     const own = isPush ? { autoRenew: true, attemptId } : { invisibleDuration: protoTimeOf(invisibleMs) };
     const messages = await calls.receive({ ...common, ...own, batchSize: random.pick([1, 4, 32]) ?? 1 }, WAIT_MS);
     // The network alone loses few answers.
-    if (messages === undefined || (run.phase === "faults" && random.oneIn(15))) await pause(RETRY_MS);
+    if (messages === undefined || (run.phase === "faults" && random.oneIn(15))) await pause(FAILED_RECEIVE_MS);
     else {
       attemptId = random.uuid();
       const receive = { group, askedMs, receivedMs: now(), invisibleUntilMs: askedMs + invisibleMs };
