@@ -74,7 +74,7 @@ test("a group with capitals and a filter is an ordinary queue group, and continu
     const times = { invisibleDuration: { seconds: 3_600 }, longPollingTimeout: { seconds: 20 } };
     return (await client.receive({ group, messageQueue: { topic }, filterExpression, batchSize, ...times })).messages;
   };
-  const { quire, metrics, raw, run, api } = await start(t);
+  const { metrics, raw, run, api } = await start(t);
   for (const [body, tag] of Object.entries({ done: "Paid", skipped: "Open", running: "Paid", waiting: "Paid" })) {
     await raw.ok("SendMessage", { messages: [{ topic, body: Buffer.from(body), systemProperties: { messageId: body, tag } }] });
   }
@@ -83,7 +83,8 @@ test("a group with capitals and a filter is an ordinary queue group, and continu
   await receive(raw, 1);
 
   assert.match(await run("queue list"), /GID_Billing/);
-  assert.match(await run("queue describe GID_Billing"), /\nfilter .*'Paid'/);
+  const [, settings = ""] = (await run("queue describe GID_Billing")).split("SETTING");
+  assert.match(settings, /\nfilter .*'Paid'/);
   assert.match(await run("queue jobs GID_Billing --state running"), /running/);
   const labels = { topic: "orders", group: "GID_Billing", state: "running" };
   await until("the job is measured", () => metrics.read("quire_queue_jobs").some((series) => isDeepStrictEqual(series, { value: 1, labels })));
@@ -94,8 +95,7 @@ test("a group with capitals and a filter is an ordinary queue group, and continu
   const restored = await start(t);
   await restored.orders.delete();
   await restored.run(`restore ${folder}`);
-  const [before, now] = await Promise.all([quire, restored.quire].map((client) => client.topic("orders").queue("GID_Billing").describe()));
-  assert.deepEqual(now?.settings, before?.settings);
+  assert.equal((await restored.run("queue describe GID_Billing")).split("SETTING")[1], settings);
   assert.deepEqual(
     (await receive(restored.raw, 10)).map(({ body }) => body.toString()),
     ["running", "waiting"],

@@ -144,6 +144,7 @@ test("the help of the program and of each group of commands lists all their comm
     "schedule",
     "schema",
     "transaction",
+    "half-message",
     "amqp",
     "mqtt",
     "connection",
