@@ -6,8 +6,8 @@ import { Code, Refusal } from "./status.js";
 
 /** Twice the default limit of RocketMQ. */
 const PROPERTIES_BYTES_MAX = 32_768;
-/** With its delivery time, the id of a message must fit into a job id. */
-const ID_BYTES_MAX = 100;
+/** With its delivery time and a checksum, the id of a message must fit into a job id. */
+const ID_BYTES_MAX = 96;
 const BLANK_OR_CONTROL = /^\s+$|\p{Cc}/u;
 
 /** Checks everything but the topic and the body, and returns the system properties. @throws Refusal with the code of the bad field */

@@ -63,14 +63,15 @@ export function recordOf(message: Message, { nowMs, bodyBytesMax }: { readonly n
     else headers.push({ key, value: Buffer.from(text) });
   }
   if (more.length > 0) add(RocketmqHeader.moreProperties, JSON.stringify(Object.fromEntries(more)));
-  const record = { value: plainBody(message.body, system.bodyEncoding, bodyBytesMax), headers, job: jobOf(system, nowMs) };
+  const value = plainBody(message.body, system.bodyEncoding, bodyBytesMax);
+  const record = { value, headers, job: jobOf(system, value, nowMs) };
   return messageGroup ? { key: Buffer.from(messageGroup), ...record } : record;
 }
 
-function jobOf({ messageId, deliveryTimestamp, priority = 0 }: SystemProperties, nowMs: number): JobOptions | null {
+function jobOf({ messageId, deliveryTimestamp, priority = 0 }: SystemProperties, body: Buffer, nowMs: number): JobOptions | null {
   const deliverAtMs = deliveryTimestamp == null ? 0 : msOf(deliveryTimestamp);
   if (priority === 0 && deliverAtMs === 0) return null;
-  return { ...NO_JOB_OPTIONS, priority: Math.min(priority, queueLimits.priority), ...(deliverAtMs > 0 && recallableJob(messageId, deliverAtMs, nowMs)) };
+  return { ...NO_JOB_OPTIONS, priority: Math.min(priority, queueLimits.priority), ...(deliverAtMs > 0 && recallableJob(messageId, body, deliverAtMs, nowMs)) };
 }
 
 function plainBody(body: Buffer, encoding: number, bytesMax: number): Buffer {

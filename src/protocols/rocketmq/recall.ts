@@ -2,6 +2,7 @@
  * A delayed message has a job id, which its partition keeps until the delivery time. A recall appends a record that cancels the job with this id. The id has
  * a prefix and the delivery time, so an invented handle reaches only messages that still wait. A handle has no topic id, so it also works in a copy.
  */
+import { crc32 } from "../../base/algorithms/crc32.js";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import { IdMode, type JobOptions, NO_JOB_OPTIONS } from "../../base/queues/job-options.js";
@@ -13,14 +14,17 @@ import { RocketmqHeader } from "./headers.js";
 import { topicOf } from "./names.js";
 import { Code, Refusal } from "./status.js";
 
-const HANDLE = /^(\d{1,5}):(rocketmq:([1-9]\d{0,14}):(.+))$/s;
+const HANDLE = /^(\d{1,5}):(rocketmq:([1-9]\d{0,14}):[0-9a-f]{1,8}:(.+))$/s;
 /** Covers the retries of a send, and differences between the clocks of brokers. */
 const MARGIN_MS = 30_000;
 
-/** The id also deduplicates the retries of a producer, which has a handle only for its last attempt. */
-export const recallableJob = (messageId: string, deliverAtMs: number, nowMs: number): Partial<JobOptions> => ({
+/**
+ * The id also deduplicates the retries of a producer, which has a handle only for its last attempt. Clients in containers can generate equal message ids, so
+ * the body counts too.
+ */
+export const recallableJob = (messageId: string, body: Buffer, deliverAtMs: number, nowMs: number): Partial<JobOptions> => ({
   deliverAtMs,
-  jobId: `rocketmq:${deliverAtMs}:${messageId}`,
+  jobId: `rocketmq:${deliverAtMs}:${crc32(body).toString(16)}:${messageId}`,
   deduplicateMs: Math.min(Math.max(0, Math.ceil(deliverAtMs - nowMs)) + MARGIN_MS, queueLimits.delayMs),
 });
 

@@ -9,6 +9,8 @@ import { attachProducer } from "./transactions.js";
 
 /** The Java client throws unless a producer's back-off is exponential. */
 const SEND_BACKOFF = { maxAttempts: 3, exponentialBackoff: { initial: protoTimeOf(100), max: protoTimeOf(1_000), multiplier: 2 } } as const;
+/** The broker keeps the topics of a producer while its stream lasts. */
+const TOPICS_MAX = 10_000;
 
 export const telemetry: TelemetryHandler = (edge, call, send) => {
   let detachProducer = (): void => {};
@@ -23,6 +25,8 @@ export const telemetry: TelemetryHandler = (edge, call, send) => {
     const answer = (own: Init<Settings>): boolean => send({ status: OK, settings: { ...settings, ...own, metric: { on: false } } as Init<Settings> });
     if (settings.pubSub === "subscription") return void answer(await consumerSettings(edge, settings.subscription, settings, call));
     if (settings.pubSub !== "publishing") throw new Refusal(Code.UNRECOGNIZED_CLIENT_TYPE, "the settings have neither publishing nor subscription; set one");
+    const { length } = settings.publishing.topics;
+    if (length > TOPICS_MAX) throw new Refusal(Code.BAD_REQUEST, `the producer names ${length} topics; name at most ${TOPICS_MAX} in one client`);
     const detachFormer = detachProducer;
     detachProducer = attachProducer(edge, settings, call, send);
     detachFormer();

@@ -100,7 +100,7 @@ test("a record of another writer has an id of its own, which its dead letter kee
 test("each bad field has its code", () => {
   const cases: [keyof typeof Code, Init<SystemProperties>, Init<Message>?][] = [
     ["ILLEGAL_MESSAGE_ID", {}, { systemProperties: null }],
-    ["ILLEGAL_MESSAGE_ID", { messageId: "a".repeat(101) }],
+    ["ILLEGAL_MESSAGE_ID", { messageId: "a".repeat(97) }],
     ["ILLEGAL_MESSAGE_TAG", { tag: "a|b" }],
     ["ILLEGAL_MESSAGE_TAG", { tag: " " }],
     ["ILLEGAL_MESSAGE_KEY", { keys: ["a\n"] }],

@@ -87,6 +87,21 @@ test("priorities go first, and a delayed message arrives once at its time, even 
   assert.deepEqual([await work("jobs", "Mail"), (await work("jobs", "mail")).length], [["late"], 3]);
 });
 
+test("delayed messages with the same id and time, but different bodies, are delivered and recalled separately", async () => {
+  await mq.quire.topic("twins").create({ partitions: 1 });
+  const twin = message("twins", "same", inAnHour());
+  const [, second] = await send(...["1", "2", "3"].map((text) => ({ ...twin, body: Buffer.from(text) })));
+  assert.equal((await recall("twins", second?.recallHandle)).messageId, "same");
+  await mq.cluster.clock.advance(HOUR_MS);
+  assert.deepEqual((await work("twins", "mail")).sort(), [1, 3]);
+});
+
+test("a producer announces a limited number of topics", async () => {
+  const stream = mq.raw().telemetry();
+  stream.send({ settings: { publishing: { topics: Array(10_001).fill({ name: "a" }) } } });
+  assert.equal(codeOf(await stream.next()), "BAD_REQUEST");
+});
+
 test("a handle recalls nothing but a delayed message that still waits", async () => {
   const topic = mq.quire.topic("kept");
   await topic.create({ partitions: 1 });
@@ -95,7 +110,7 @@ test("a handle recalls nothing but a delayed message that still waits", async ()
   assert.equal(plain?.recallHandle, "");
   await mq.cluster.clock.advance(HOUR_MS + 1_000);
   assert.match((await recall("kept", due?.recallHandle)).status?.message ?? "", /the time for its recall ended/);
-  const invented = ["plain", "due", "job"].map((id) => `0:rocketmq:${Date.UTC(2031, 0)}:${id}`);
+  const invented = ["plain", "due", "job"].map((id) => `0:rocketmq:${Date.UTC(2031, 0)}:0:${id}`);
   for (const handle of ["", "0:job", ...invented]) assert.equal(codeOf(await recall("kept", handle)), "BAD_REQUEST", handle);
   assert.deepEqual((await work("kept", "mail")).sort(), ["due", "job", "plain"]);
 });
