@@ -71,7 +71,7 @@ export function recordOf(message: Message, { nowMs, bodyBytesMax }: { readonly n
 function jobOf({ messageId, deliveryTimestamp, priority = 0 }: SystemProperties, body: Buffer, nowMs: number): JobOptions | null {
   const deliverAtMs = deliveryTimestamp == null ? 0 : msOf(deliveryTimestamp);
   if (priority === 0 && deliverAtMs === 0) return null;
-  return { ...NO_JOB_OPTIONS, priority: Math.min(priority, queueLimits.priority), ...(deliverAtMs > 0 && recallableJob(messageId, body, deliverAtMs, nowMs)) };
+  return { ...NO_JOB_OPTIONS, priority: Math.min(priority, queueLimits.priority), ...(deliverAtMs > 0 && recallableJob(messageId, deliverAtMs, body, nowMs)) };
 }
 
 function plainBody(body: Buffer, encoding: number, bytesMax: number): Buffer {

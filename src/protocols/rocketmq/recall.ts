@@ -22,7 +22,7 @@ const MARGIN_MS = 30_000;
  * The id also deduplicates the retries of a producer, which has a handle only for its last attempt. Clients in containers can generate equal message ids, so
  * the body counts too.
  */
-export const recallableJob = (messageId: string, body: Buffer, deliverAtMs: number, nowMs: number): Partial<JobOptions> => ({
+export const recallableJob = (messageId: string, deliverAtMs: number, body: Buffer, nowMs: number): Partial<JobOptions> => ({
   deliverAtMs,
   jobId: `rocketmq:${deliverAtMs}:${crc32(body).toString(16)}:${messageId}`,
   deduplicateMs: Math.min(Math.max(0, Math.ceil(deliverAtMs - nowMs)) + MARGIN_MS, queueLimits.delayMs),

@@ -117,8 +117,10 @@ export class DeadlineWatch {
       const { atMs, untilMs = Number.POSITIVE_INFINITY } = lease.changed?.get(offset) ?? lease.common;
       return Math.min(atMs - monotonicMs, nowMs === 0 ? RETRY_MS : untilMs - nowMs);
     };
+    const stored = this.#state.leases.get(lease.id);
+    for (const offset of lease.changed?.keys() ?? []) if (stored?.find(offset) === -1) lease.changed?.delete(offset);
     // The end of its transaction settles a held job.
-    const offsets = this.#state.leases.get(lease.id)?.jobs.offsets.filter((offset) => !this.#state.held.has(offset)) ?? [];
+    const offsets = stored?.jobs.offsets.filter((offset) => !this.#state.held.has(offset)) ?? [];
     const overdue = offsets.filter((offset) => leftMsOf(offset) <= 0);
     if (overdue.length > 0) this.#overdue(lease.id, overdue, (hasFailed) => this.#checkAfter(lease, hasFailed ? RETRY_MS : 0));
     else this.#checkAfter(lease, Math.min(...offsets.map(leftMsOf)));

@@ -1,3 +1,4 @@
+import { hash } from "node:crypto";
 import type { Clock } from "../../../base/ports.js";
 
 /** A worker that asks for the jobs of a group with each call, and names the condition of its filter. */
@@ -11,12 +12,15 @@ const USE_MS = 90_000;
 /** The maximum number of remembered uses in each generation. */
 const USES_MAX = 50_000;
 
+/** Whole conditions could take 4 KiB for each use. */
+const digestOf = (where: string): string => where && hash("sha256", where, "base64");
+
 /** What this broker has seen of workers whose calls may reach any broker. Only the answers of all brokers together describe a worker. */
 export class Pollers {
   readonly #clock: Clock;
   /** The number of streams with which each worker shows that it lives. */
   readonly #streams = new Map<string, number>();
-  /** The conditions, by group and worker. The newer generation comes first. */
+  /** The digests of the conditions, by group and worker. The newer generation comes first. */
   #uses: readonly [Map<number, Map<string, string>>, Map<number, Map<string, string>>] = [new Map(), new Map()];
   #count = 0;
   #sinceMs = 0;
@@ -44,14 +48,15 @@ export class Pollers {
     const [uses] = this.#uses;
     const workers = uses.get(group) ?? new Map<string, string>();
     if (!workers.has(worker)) this.#count += 1;
-    uses.set(group, workers.set(worker, where));
+    uses.set(group, workers.set(worker, digestOf(where)));
   }
 
   /** Returns the workers whose last call here has named this condition. */
   using(group: number, where: string): string[] {
     this.#age();
+    const digest = digestOf(where);
     const [newer, older] = this.#uses;
-    return [...new Map([...(older.get(group) ?? []), ...(newer.get(group) ?? [])])].filter(([, named]) => named === where).map(([worker]) => worker);
+    return [...new Map([...(older.get(group) ?? []), ...(newer.get(group) ?? [])])].filter(([, named]) => named === digest).map(([worker]) => worker);
   }
 
   #age(): void {

@@ -161,10 +161,18 @@ export class Lease implements LeaseTerms {
     this.#priorities = priorities?.slice();
     this.#keys = keys?.slice();
     this.#tenants = tenants?.slice();
+    this.deadlines = this.#unsettledDeadlines();
   }
 
   save(): SavedLease {
-    const { id, worker, leaseMs, sinceMs, retries, deadlines, jobs } = this;
+    const { id, worker, leaseMs, sinceMs, retries, jobs } = this;
+    const deadlines = this.#unsettledDeadlines();
     return { id, worker, leaseMs, sinceMs, retries, deadlines, ...jobs, offsets: toDifferences(jobs.offsets) };
+  }
+
+  #unsettledDeadlines(): LeaseDeadlines | undefined {
+    const { deadlines } = this;
+    if (deadlines?.changed === undefined) return deadlines;
+    return { ...deadlines, changed: Object.fromEntries(Object.entries(deadlines.changed).filter(([offset]) => this.find(Number(offset)) >= 0)) };
   }
 }

@@ -1,5 +1,7 @@
 /** Finds out which consumers are alive. A consumer lives while it has a Telemetry stream to any broker. */
+
 import { countdown, ownCall } from "../../../base/call-context.js";
+import { QuireError } from "../../../base/errors.js";
 import { askBroker, type PeerAnswer, type PeerRequest } from "../../../routing/queues/peer-requests.js";
 import type { Routing } from "../../../routing/routing.js";
 import type { RocketmqCall } from "../edge.js";
@@ -12,18 +14,22 @@ const CLIENT_ID_LENGTH_MAX = 100;
 export const workerOf = ({ clientId, caller: { principal } }: RocketmqCall): string =>
   clientId.slice(-CLIENT_ID_LENGTH_MAX).replaceAll(" ", "_") + (principal === undefined ? "" : ` (${principal})`);
 
-/** Returns the answers of the brokers that give one. */
+/** Returns the answers of the connected brokers that give one. @throws QuireError NOT_READY with `needsAll`, if one gives none */
 export async function askAll<Kind extends "connected" | "users">(
   routing: Routing,
   request: PeerRequest<Kind> & { readonly kind: Kind },
+  { needsAll = false } = {},
 ): Promise<PeerAnswer<Kind>[]> {
   const context = ownCall(countdown(routing.clock, ANSWER_MS));
-  const outcomes = await Promise.allSettled(routing.view.brokers().map(({ nodeId }) => askBroker<Kind>(routing, nodeId, request, context)));
+  const brokers = routing.view.brokers().filter(({ nodeId }) => routing.view.isAlive(nodeId));
+  const outcomes = await Promise.allSettled(brokers.map(({ nodeId }) => askBroker<Kind>(routing, nodeId, request, context)));
+  const silent = needsAll && brokers.find((_, at) => outcomes[at]?.status === "rejected");
+  if (silent) throw new QuireError("NOT_READY", `broker ${silent.nodeId} has not named its consumers within ${ANSWER_MS} ms; try again in a moment`);
   return outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value as PeerAnswer<Kind>] : []));
 }
 
-export async function liveAmong(routing: Routing, named: readonly string[]): Promise<ReadonlySet<string>> {
+export async function liveAmong(routing: Routing, named: readonly string[], { needsAll = false } = {}): Promise<ReadonlySet<string>> {
   const workers = [...new Set(named)];
   if (workers.every((worker) => routing.queues.pollers.isConnected(worker))) return new Set(workers);
-  return new Set((await askAll(routing, { kind: "connected", workers })).flat());
+  return new Set((await askAll(routing, { kind: "connected", workers }, { needsAll })).flat());
 }

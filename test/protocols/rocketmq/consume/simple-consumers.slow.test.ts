@@ -97,6 +97,17 @@ describe("a subscription", () => {
       await worker.close();
     }));
 
+  it("keeps the filter while a connected broker does not name its consumers, but not for a broker that is down", () =>
+    onStage(async ({ scenario, consumer }) => {
+      const stalled = scenario.brokers.find((broker) => broker !== scenario.leader && broker !== scenario.controller);
+      const [former, next] = [consumer(stalled?.nodeId), consumer(scenario.leader?.nodeId)];
+      await former.connect();
+      await former.receive({ tags: "A" });
+      stalled?.process?.pause();
+      assert.equal(codeOf(await next.ask({ tags: "B" })), "HA_NOT_AVAILABLE");
+      await scenario.until(async () => codeOf(await next.ask({ tags: "B" })) === "MESSAGE_NOT_FOUND");
+    }));
+
   it("is refused with the protocol's codes", () =>
     onStage(async ({ topic, queue, consumer }) => {
       await topic.send(1);
