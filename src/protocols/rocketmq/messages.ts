@@ -31,7 +31,6 @@ type Definitions = ProtoGrpcType["apache"]["rocketmq"]["v2"];
 /** Any message of the protocol, by its name. */
 export type Proto<Name extends keyof Definitions> = Definitions[Name] extends MessageTypeDefinition<infer _, infer Output> ? Decoded<Output> : never;
 
-export type AckMessageResultEntry = Proto<"AckMessageResultEntry">;
 export type Endpoints = Proto<"Endpoints">;
 export type FilterExpression = Proto<"FilterExpression">;
 export type Message = Proto<"Message">;
@@ -44,27 +43,8 @@ export type Status = Proto<"Status">;
 export type SystemProperties = Proto<"SystemProperties">;
 export type TelemetryCommand = Proto<"TelemetryCommand">;
 
-export type AckMessageRequest = Proto<"AckMessageRequest">;
-export type AckMessageResponse = Init<Proto<"AckMessageResponse">>;
-export type ChangeInvisibleDurationRequest = Proto<"ChangeInvisibleDurationRequest">;
-export type ChangeInvisibleDurationResponse = Init<Proto<"ChangeInvisibleDurationResponse">>;
-export type EndTransactionRequest = Proto<"EndTransactionRequest">;
-export type EndTransactionResponse = Init<Proto<"EndTransactionResponse">>;
-export type ForwardMessageToDeadLetterQueueRequest = Proto<"ForwardMessageToDeadLetterQueueRequest">;
-export type ForwardMessageToDeadLetterQueueResponse = Init<Proto<"ForwardMessageToDeadLetterQueueResponse">>;
-export type HeartbeatRequest = Proto<"HeartbeatRequest">;
-export type HeartbeatResponse = Init<Proto<"HeartbeatResponse">>;
-export type NotifyClientTerminationRequest = Proto<"NotifyClientTerminationRequest">;
-export type NotifyClientTerminationResponse = Init<Proto<"NotifyClientTerminationResponse">>;
-export type QueryAssignmentRequest = Proto<"QueryAssignmentRequest">;
-export type QueryAssignmentResponse = Init<Proto<"QueryAssignmentResponse">>;
-export type QueryRouteRequest = Proto<"QueryRouteRequest">;
-export type QueryRouteResponse = Init<Proto<"QueryRouteResponse">>;
-export type RecallMessageRequest = Proto<"RecallMessageRequest">;
-export type RecallMessageResponse = Init<Proto<"RecallMessageResponse">>;
 export type ReceiveMessageRequest = Proto<"ReceiveMessageRequest">;
 export type ReceiveMessageResponse = Init<Proto<"ReceiveMessageResponse">>;
-export type SendMessageRequest = Proto<"SendMessageRequest">;
 export type SendMessageResponse = Init<Proto<"SendMessageResponse">>;
 
 const valuesOf = (name: string): unknown => (types[`apache.rocketmq.v2.${name}`]?.json as IEnum | undefined)?.values;

@@ -148,8 +148,7 @@ test("commands are handled one at a time, also after the client's last one, and 
 test("a client that answers no ping loses its connection and its stream, and an idle one that answers keeps them", async (t) => {
   const ended: string[] = [];
   await using scene = await listenerScene({
-    Telemetry(edge, { caller, clientId, signal }, send) {
-      edge.whenDisconnected(caller.address, () => ended.push(clientId));
+    Telemetry(_edge, { clientId, signal }, send) {
       signal.addEventListener("abort", () => ended.push(clientId));
       send({});
       return async () => {};
@@ -165,6 +164,6 @@ test("a client that answers no ping loses its connection and its stream, and an 
     scene.clock.advance(PING_INTERVAL_MS);
     await until(() => bytesOfIdle() !== before);
   }
-  await until(() => ended.length >= 2);
-  assert.deepEqual(ended, ["dead", "dead"]);
+  await until(() => ended.length > 0 && scene.listener.connections === 1);
+  assert.deepEqual(ended, ["dead"]);
 });
