@@ -134,7 +134,11 @@ const inTime: readonly Mutant[] = [
     "Math.max(lastMs, this.#schedule.sinceMs)",
     "Math.max(lastMs - Number(this.#next === undefined), this.#schedule.sinceMs)",
   ]),
-  mutant("job ids are known only when their batch is applied", ["broker/queues/ids/batch-ids.js", " ?? this.#placedIds.get(jobId)", ""]),
+  mutant("job ids are known only when their batch is applied", [
+    "broker/queues/ids/batch-ids.js",
+    "previous = this.#newest.get(jobId) ?? this.#placedIds.get(jobId)",
+    "previous = this.#newest.get(jobId)",
+  ]),
   leftTo(TIME_SCENARIOS, mutant("a job beyond the horizon is forgotten", [FINDER, "if (range.firstMs === Number.POSITIVE_INFINITY)", "if (true)"])),
   leftTo(TIME_SCENARIOS, mutant("a retry is timed while the time is unknown", [LEASES, "rules.nowMs === 0 && ", "false && "])),
   leftTo(TIME_SCENARIOS, mutant("a schedule appends all occurrences of a long outage", [SCHEDULES, "Math.max(timeMs, nowMs - CATCH_UP_MS)", "timeMs"])),
