@@ -1,6 +1,8 @@
 /** The pages in which backups keep half messages: a JSON list of `HalfMessage`. Later releases must still read them. */
+
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
+import { isJsonObject } from "../../base/is-json-object.js";
 import { KIB } from "../../base/limits.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { RecordCodec } from "../formats/record-codec.js";
@@ -75,12 +77,15 @@ export function decodeHalfPage(page: Buffer, partition: number, records: Pick<Re
     if (!Object.values(numbers).every((number) => Number.isSafeInteger(number) && number >= 0)) throw new Error("a number is invalid");
     if (partitionOfTransaction(transactionId) !== partition) throw new Error("a message belongs to another partition");
     if (state !== "dead" && state !== "undecided") throw new Error("a state is unknown");
-    const body = Buffer.from(String(given.record), "base64");
+    if (typeof given.record !== "string") throw new Error("a record is missing");
+    const body = Buffer.from(given.record, "base64");
     records.layout(body, 1, halfLimits.recordBytes);
     return { ...texts, ...numbers, state, record: body.toString("base64") };
   };
   try {
-    return (JSON.parse(page.toString()) as HalfMessage[]).map(check);
+    const list: unknown = JSON.parse(page.toString());
+    if (!Array.isArray(list) || list.some((item) => !isJsonObject(item))) throw new Error("the page is not a list of objects");
+    return list.map(check);
   } catch (cause) {
     const description = `is not a list of the half messages of partition ${partition}; pass the bytes from ExportHalfMessages unchanged`;
     throw new QuireError("INVALID_FIELD", `page ${description}`, { details: { field: "page" }, fields: [{ field: "page", description }], cause });
