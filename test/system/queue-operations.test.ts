@@ -104,6 +104,19 @@ test("a group needs its topic only if its name is ambiguous, and is paused, chan
   await untilQueue(first, ({ paused }) => !paused);
 });
 
+test("a group is created with its order and start, and a second creation changes nothing", async () => {
+  const topic = client.topic("Payments");
+  await topic.create({ partitions: 1 });
+  await topic.send("old");
+  assert.match(await quire("queue create Fifo --topic Payments --order key --attempts 17"), /^Created queue group Fifo of topic Payments/);
+  await quire("queue create Late --topic Payments --from latest");
+  assert.match((await run("queue create Fifo --topic Payments --order key --attempts 1")).stderr, /already exists/);
+  await topic.send("new");
+  await untilQueue(topic.queue("Fifo"), ({ order, retries, waiting }) => order === "key" && retries.attempts === 17 && waiting === 2);
+  await untilQueue(topic.queue("Late"), ({ order, waiting }) => order === "none" && waiting === 1);
+  await topic.delete();
+});
+
 test("an update that lets a group discard jobs asks at a terminal, and a refusal changes nothing", async () => {
   const queue = await createQueue("reports", "renderer");
   const update = "queue update renderer --topic reports --on-expiry discard --abandon-after 40d";

@@ -37,6 +37,7 @@ const deadLetterCommands: Commands = {
 };
 
 const queueCommands: Commands = {
+  create: async () => (await import("../commands/queue-create.js")).queueCreateCommand,
   list: async () => (await import("../commands/queue-list.js")).queueListCommand,
   describe: async () => (await import("../commands/queue-describe.js")).queueDescribeCommand,
   jobs: async () => (await import("../commands/queue-jobs.js")).queueJobsCommand,

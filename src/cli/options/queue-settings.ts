@@ -58,11 +58,16 @@ function keepingChange({ "keep-finished": time, "keep-finished-size": size }: In
   return { keepFinished: { ...ifGiven("ms", durationWithin("keep-finished", time, QUEUE_NUMBERS.keepFinishedMs)), ...ifGiven("bytes", bytes) } };
 }
 
-/** Returns the settings that the options name. @throws QuireError INVALID_FIELD */
+/** Like `namedQueueSettings`, but requires at least one. @throws QuireError INVALID_FIELD */
 export function queueSettingsFrom(args: InferredOptionTypes<typeof queueSettingOptions>): QueueOptions {
   if (Object.keys(queueSettingOptions).every((name) => args[name as keyof typeof args] === undefined)) {
     throw new QuireError("INVALID_FIELD", "nothing to change; name a setting, such as --attempts 5");
   }
+  return namedQueueSettings(args);
+}
+
+/** Returns the settings that the options name. @throws QuireError INVALID_FIELD */
+export function namedQueueSettings(args: InferredOptionTypes<typeof queueSettingOptions>): QueueOptions {
   return {
     retries: {
       ...ifGiven("attempts", numberWithin("attempts", args.attempts, QUEUE_NUMBERS.failuresMax)),
@@ -95,7 +100,7 @@ export function queueSettingsFrom(args: InferredOptionTypes<typeof queueSettingO
  *
  * @throws QuireError INVALID_FIELD
  */
-export function checkQueueChange(queue: QueueSummary, change: QueueOptions): void {
+export function checkQueueChange(queue: Pick<QueueSummary, "group" | "order"> & { retries: { delayMsMin: number; delayMsMax: number } }, change: QueueOptions): void {
   const { delayMsMin, delayMsMax } = { ...queue.retries, ...change.retries };
   if (delayMsMin > delayMsMax) {
     const problem = `the first retry delay (${formatDuration(delayMsMin)}) would exceed the longest (${formatDuration(delayMsMax)})`;
