@@ -100,7 +100,10 @@ export function namedQueueSettings(args: InferredOptionTypes<typeof queueSetting
  *
  * @throws QuireError INVALID_FIELD
  */
-export function checkQueueChange(queue: Pick<QueueSummary, "group" | "order"> & { retries: { delayMsMin: number; delayMsMax: number } }, change: QueueOptions): void {
+export function checkQueueChange(
+  queue: Pick<QueueSummary, "group" | "order"> & { retries: { delayMsMin: number; delayMsMax: number } },
+  change: QueueOptions,
+): void {
   const { delayMsMin, delayMsMax } = { ...queue.retries, ...change.retries };
   if (delayMsMin > delayMsMax) {
     const problem = `the first retry delay (${formatDuration(delayMsMin)}) would exceed the longest (${formatDuration(delayMsMax)})`;
