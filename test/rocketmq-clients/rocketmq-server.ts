@@ -1,13 +1,17 @@
 /** Starts the real RocketMQ, for comparisons and benchmarks. Its ports bind to all addresses, so it gets a network namespace that has only loopback. */
+import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { delimiter, dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { mavenJars } from "../support/outside-clients/installation.js";
 import { Program } from "../support/outside-clients/program.js";
-import { until } from "../support/until.js";
 import { sourceOf } from "./source-of.js";
 
 export const ROCKETMQ = mavenJars(sourceOf("java/pom.xml"), "rocketmq", "5.5.1", sourceOf("java/RocketmqServer.java"));
+
+/** The start takes about 30 seconds of CPU time. */
+const START_MS_MAX = 600_000;
 
 export interface TopicPlan {
   readonly name: string;
@@ -19,6 +23,8 @@ export interface GroupPlan {
   readonly name: string;
   readonly fifo?: boolean;
   readonly retry?: { readonly attempts: number; readonly delayMs: number };
+  /** The form in which clients get `retry`. Default: EXPONENTIAL. */
+  readonly backoff?: "EXPONENTIAL" | "CUSTOMIZED";
 }
 
 export interface AccessKey {
@@ -61,11 +67,13 @@ export async function startRocketmq(options: ServerOptions): Promise<RocketmqSer
     ...[...javaFlags, "-cp", [ROCKETMQ.folder, join(ROCKETMQ.folder, "*")].join(delimiter), "RocketmqServer"],
   ];
   const program = new Program("RocketMQ", command, join(folder, "rocketmq.log"), { cwd: folder, env: { ROCKETMQ_HOME: folder } });
+  // This runs before the caller's own handler removes the folder.
+  process.prependOnceListener("exit", () => void program.kill());
   try {
-    await until(() => {
+    for (const endMs = performance.now() + START_MS_MAX; !program.lines.includes("ready"); await sleep(200)) {
       program.assertNotCrashed();
-      return program.lines.includes("ready");
-    }, "RocketMQ starts");
+      assert.ok(performance.now() < endMs, `RocketMQ has not started; ${program.lastOutput}`);
+    }
   } catch (error) {
     await program.kill();
     throw error;
@@ -100,12 +108,16 @@ function filesOf({ topics, groups, syncFlush, key, settings }: ServerOptions): R
     writeQueueNums: queues,
     attributes: { "message.type": type },
   });
-  const groupOf = ({ name, fifo = false, retry }: GroupPlan) => ({
+  const groupOf = ({ name, fifo = false, retry, backoff = "EXPONENTIAL" }: GroupPlan) => ({
     groupName: name,
     consumeMessageOrderly: fifo,
     ...(retry && {
       retryMaxTimes: retry.attempts - 1,
-      groupRetryPolicy: { type: "EXPONENTIAL", exponentialRetryPolicy: { initial: retry.delayMs, max: retry.delayMs, multiplier: 2 } },
+      groupRetryPolicy: {
+        type: backoff,
+        customizedRetryPolicy: { next: [retry.delayMs] },
+        exponentialRetryPolicy: { initial: retry.delayMs, max: retry.delayMs, multiplier: 2 },
+      },
     }),
   });
   return {

@@ -5,8 +5,9 @@ import org.apache.rocketmq.proxy.ProxyStartup;
 /** Runs the name server, a broker and its proxy in one process, until the standard input ends. */
 public class RocketmqServer {
   public static void main(String[] args) throws Exception {
-    NamesrvStartup.main0(new String[0]);
+    var routes = NamesrvStartup.main0(new String[0]).getRouteInfoManager();
     ProxyStartup.main(new String[] {"-pm", "local", "-n", "127.0.0.1:9876"});
+    while (routes.getAllTopicList().getTopicList().isEmpty()) Thread.sleep(100);
     System.out.println("ready");
     System.in.transferTo(OutputStream.nullOutputStream());
     Runtime.getRuntime().halt(0);

@@ -1,0 +1,22 @@
+/** The command `npm run test:rocketmq`. The README of this folder describes it. */
+import { lacks } from "../deploy/artefacts/tools.js";
+import type { Installation } from "../support/outside-clients/installation.js";
+import { runSuites } from "../support/outside-clients/run-suites.js";
+import { CLIENTS } from "./languages.js";
+import { ROCKETMQ } from "./rocketmq-server.js";
+
+const parts = [ROCKETMQ, ...Object.values(CLIENTS)];
+const brokerWithClients: Installation = {
+  ...ROCKETMQ,
+  lacks: () => parts.map((part) => part.lacks()).find(Boolean) ?? lacks("unshare", "nsenter", "ip"),
+  async install() {
+    for (const part of parts) await part.install();
+  },
+};
+
+await runSuites("RocketMQ", import.meta.url, {
+  java: [CLIENTS.java, "java"],
+  node: [CLIENTS.node, "node"],
+  python: [CLIENTS.python, "python"],
+  rocketmq: [brokerWithClients, "rocketmq"],
+});
