@@ -4,7 +4,7 @@ import type { RocketmqHandlers } from "./edge.js";
 import { recallMessage } from "./recall.js";
 import { queryRoute } from "./route.js";
 import { sendMessage } from "./send-message.js";
-import { acceptNotice, telemetry } from "./telemetry.js";
+import { heartbeat, notifyClientTermination, telemetry } from "./telemetry.js";
 import { endTransaction } from "./transactions.js";
 
 /** The handler of each method. The server answers all other methods with NOT_IMPLEMENTED. */
@@ -23,6 +23,6 @@ export const handlers: RocketmqHandlers = {
   ForwardMessageToDeadLetterQueue: forwardToDeadLetters,
   // All clients.
   Telemetry: telemetry,
-  Heartbeat: acceptNotice,
-  NotifyClientTermination: acceptNotice,
+  Heartbeat: heartbeat,
+  NotifyClientTermination: notifyClientTermination,
 };

@@ -2,7 +2,7 @@
 import { onAbort } from "../../base/on-abort.js";
 import { consumerSettings } from "./consume/consumer-settings.js";
 import { workerOf } from "./consume/workers.js";
-import type { RocketmqEdge, TelemetryHandler } from "./edge.js";
+import type { RocketmqEdge, TelemetryHandler, UnaryHandler } from "./edge.js";
 import { type Init, type Proto, protoTimeOf, type Settings } from "./messages.js";
 import { Code, OK, Refusal } from "./status.js";
 import { attachProducer } from "./transactions.js";
@@ -34,8 +34,16 @@ export const telemetry: TelemetryHandler = (edge, call, send) => {
   };
 };
 
-/** Heartbeat and NotifyClientTermination say nothing that the stream does not. */
-export const acceptNotice = (): Promise<object> => Promise.resolve({});
+/** The Python client takes up to five minutes to open a lost stream again, but its heartbeats go on. */
+export const heartbeat: UnaryHandler<"Heartbeat"> = ({ routing }, { group }, call) => {
+  if (group) routing.queues.pollers.heard(workerOf(call));
+  return Promise.resolve({});
+};
+
+export const notifyClientTermination: UnaryHandler<"NotifyClientTermination"> = ({ routing }, _request, call) => {
+  routing.queues.pollers.left(workerOf(call));
+  return Promise.resolve({});
+};
 
 /** A producer has one size limit, and may send to topics that it has not named. It gets the highest limit, and each topic enforces its own. */
 function producerSettings({ routing: { view }, settings }: RocketmqEdge, { topics }: Proto<"Publishing">): Init<Settings> {

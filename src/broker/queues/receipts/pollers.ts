@@ -11,6 +11,8 @@ export interface Poller {
 const USE_MS = 90_000;
 /** The maximum number of remembered uses in each generation. */
 const USES_MAX = 50_000;
+/** Outlasts one lost heartbeat. */
+const HEARD_MS = 25_000;
 
 /** Whole conditions could take 4 KiB for each use. */
 const digestOf = (where: string): string => where && hash("sha256", where, "base64");
@@ -22,6 +24,8 @@ export class Pollers {
   readonly #streams = new Map<string, number>();
   /** The digests of the conditions, by group and worker. The newer generation comes first. */
   #uses: readonly [Map<number, Map<string, string>>, Map<number, Map<string, string>>] = [new Map(), new Map()];
+  /** The time of each worker's last heartbeat, oldest first. */
+  readonly #heardMs = new Map<string, number>();
   #count = 0;
   #sinceMs = 0;
 
@@ -33,14 +37,29 @@ export class Pollers {
   connect(worker: string): () => void {
     this.#streams.set(worker, (this.#streams.get(worker) ?? 0) + 1);
     return () => {
+      this.left(worker);
       const left = (this.#streams.get(worker) ?? 0) - 1;
       if (left > 0) this.#streams.set(worker, left);
       else this.#streams.delete(worker);
     };
   }
 
+  /** A heartbeat stands in for a stream for some time. */
+  heard(worker: string): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.left(worker);
+    for (const [other, heardMs] of this.#heardMs.set(worker, nowMs)) {
+      if (nowMs < heardMs + HEARD_MS && this.#heardMs.size <= USES_MAX) break;
+      this.left(other);
+    }
+  }
+
+  left(worker: string): void {
+    this.#heardMs.delete(worker);
+  }
+
   isConnected(worker: string): boolean {
-    return this.#streams.has(worker);
+    return this.#streams.has(worker) || this.#clock.monotonicMs() < (this.#heardMs.get(worker) ?? Number.NEGATIVE_INFINITY) + HEARD_MS;
   }
 
   note(group: number, { worker, where }: Poller): void {

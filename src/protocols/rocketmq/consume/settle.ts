@@ -55,11 +55,11 @@ export const changeInvisibleDuration: UnaryHandler<"ChangeInvisibleDuration"> = 
   return { status, receiptHandle };
 };
 
-/** Succeeds for a handle that has ended, whose message is delivered again. After any other status, clients repeat the call for ever and consume nothing else. */
+/** Succeeds for a handle that has ended or is from before a restore, whose message is delivered again. After any other status, clients repeat the call for ever and consume nothing else. */
 export const forwardToDeadLetters: UnaryHandler<"ForwardMessageToDeadLetterQueue"> = async (edge, request, call) => {
   const error = `the consumer has given up after attempt ${request.deliveryAttempt}`;
   const [status] = await settle(edge, request, [request.receiptHandle], call, () => ({ outcome: "deadLetter", error }));
-  return { status: status === ENDED || status === DELETED ? OK : status };
+  return { status: status === ENDED || status === DELETED || status === FOREIGN ? OK : status };
 };
 
 async function settle(edge: RocketmqEdge, named: Named, texts: readonly string[], call: RocketmqCall, decide: Decide): Promise<Status[]> {

@@ -1,4 +1,4 @@
-/** Finds out which consumers are alive. A consumer lives while it has a Telemetry stream to any broker. */
+/** Finds out which consumers are alive. A consumer lives while it has a Telemetry stream to any broker, or sends heartbeats. */
 
 import { countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";

@@ -6,6 +6,18 @@ import { onStage, textsOf } from "./consumer-stage.js";
 
 const PUSHED = { autoRenew: true } as const;
 
+it("heartbeats keep the messages of a push consumer that has lost its stream", () =>
+  onStage(async ({ topic, consumer }) => {
+    await topic.send(1);
+    const slow = consumer();
+    const [message] = await slow.receive(PUSHED);
+    assert.equal(await consumer(1, { group: "Restored" }).forward(message), "OK");
+    for (let beats = 0; beats < 4; beats++) {
+      await slow.client.ok("Heartbeat", { group: { name: "Billing" } });
+      assert.deepEqual(await consumer(2).receive({ waitMs: 10_000 }), []);
+    }
+  }));
+
 describe("a push consumer", () => {
   it("keeps its messages while its stream to another broker lives, and loses them soon after its end", () =>
     onStage(async ({ topic, queue, consumer }) => {
