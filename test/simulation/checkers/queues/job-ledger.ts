@@ -117,6 +117,7 @@ export class JobLedger {
         return ifIn("waiting", () => this.#finish(job, "discarded"));
       case "purge":
         return job.record.offset < step.before ? () => this.#purge(job) : undefined;
+      case "deadline":
       case "reschedule":
       case "restore":
       case "follow-dead":

@@ -48,6 +48,8 @@ export function changeProblem(job: LedgerJob, step: LedgerStep, context: RuleCon
     case "follow":
     case "follow-dead":
       return { invariant: "only a mirror moves a queue group", expected: `${name} runs`, actual: "it is counted as done" };
+    case "deadline":
+      return { invariant: "only a lease with receipts has deadlines", expected: `the worker of ${name} renews it`, actual: `it ends at ${step.untilMs}` };
     case "reschedule":
       return { invariant: "only an operator reschedules a job", expected: `${name} keeps its time`, actual: `it is due at ${step.dueMs}` };
     case "cancel":
