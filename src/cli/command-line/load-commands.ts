@@ -37,6 +37,7 @@ const deadLetterCommands: Commands = {
 };
 
 const queueCommands: Commands = {
+  create: async () => (await import("../commands/queue-create.js")).queueCreateCommand,
   list: async () => (await import("../commands/queue-list.js")).queueListCommand,
   describe: async () => (await import("../commands/queue-describe.js")).queueDescribeCommand,
   jobs: async () => (await import("../commands/queue-jobs.js")).queueJobsCommand,
@@ -207,7 +208,7 @@ const commands: Commands = {
   produce: async () => (await import("../commands/produce.js")).produceCommand,
   consume: async () => (await import("../commands/consume.js")).consumeCommand,
   group: async (args) => commandGroup("group", "Show, reset and delete consumer groups", await load("group", groupCommands, args)),
-  queue: async (args) => commandGroup("queue", "Show and change queue groups, their jobs and dead letters", await load("queue", queueCommands, args)),
+  queue: async (args) => commandGroup("queue", "Create, show and change queue groups, their jobs and dead letters", await load("queue", queueCommands, args)),
   flow: async (args) => commandGroup("flow", "Send and show jobs that wait for other jobs", await load("flow", flowCommands, args)),
   schedule: async (args) => commandGroup("schedule", "Show, set and delete repeating jobs", await load("schedule", scheduleCommands, args)),
   schema: async (args) => commandGroup("schema", "Keep schemas, and check their changes", await load("schema", schemaCommands, args)),

@@ -2,13 +2,15 @@
 import { onAbort } from "../../base/on-abort.js";
 import { consumerSettings } from "./consume/consumer-settings.js";
 import { workerOf } from "./consume/workers.js";
-import type { RocketmqEdge, TelemetryHandler } from "./edge.js";
+import type { RocketmqEdge, TelemetryHandler, UnaryHandler } from "./edge.js";
 import { type Init, type Proto, protoTimeOf, type Settings } from "./messages.js";
 import { Code, OK, Refusal } from "./status.js";
 import { attachProducer } from "./transactions.js";
 
 /** The Java client throws unless a producer's back-off is exponential. */
 const SEND_BACKOFF = { maxAttempts: 3, exponentialBackoff: { initial: protoTimeOf(100), max: protoTimeOf(1_000), multiplier: 2 } } as const;
+/** The broker keeps the topics of a producer while its stream lasts. */
+const TOPICS_MAX = 10_000;
 
 export const telemetry: TelemetryHandler = (edge, call, send) => {
   let detachProducer = (): void => {};
@@ -23,6 +25,8 @@ export const telemetry: TelemetryHandler = (edge, call, send) => {
     const answer = (own: Init<Settings>): boolean => send({ status: OK, settings: { ...settings, ...own, metric: { on: false } } as Init<Settings> });
     if (settings.pubSub === "subscription") return void answer(await consumerSettings(edge, settings.subscription, settings, call));
     if (settings.pubSub !== "publishing") throw new Refusal(Code.UNRECOGNIZED_CLIENT_TYPE, "the settings have neither publishing nor subscription; set one");
+    const { length } = settings.publishing.topics;
+    if (length > TOPICS_MAX) throw new Refusal(Code.BAD_REQUEST, `the producer names ${length} topics; name at most ${TOPICS_MAX} in one client`);
     const detachFormer = detachProducer;
     detachProducer = attachProducer(edge, settings, call, send);
     detachFormer();
@@ -30,8 +34,16 @@ export const telemetry: TelemetryHandler = (edge, call, send) => {
   };
 };
 
-/** Heartbeat and NotifyClientTermination say nothing that the stream does not. */
-export const acceptNotice = (): Promise<object> => Promise.resolve({});
+/** The Python client takes up to five minutes to open a lost stream again, but its heartbeats go on. */
+export const heartbeat: UnaryHandler<"Heartbeat"> = ({ routing }, { group }, call) => {
+  if (group) routing.queues.pollers.heard(workerOf(call));
+  return Promise.resolve({});
+};
+
+export const notifyClientTermination: UnaryHandler<"NotifyClientTermination"> = ({ routing }, _request, call) => {
+  routing.queues.pollers.left(workerOf(call));
+  return Promise.resolve({});
+};
 
 /** A producer has one size limit, and may send to topics that it has not named. It gets the highest limit, and each topic enforces its own. */
 function producerSettings({ routing: { view }, settings }: RocketmqEdge, { topics }: Proto<"Publishing">): Init<Settings> {

@@ -49,10 +49,11 @@ export class DeadlineWatch {
     this.#overdue = overdue;
   }
 
-  /** Returns the lease of another call of the attempt. It may not be applied yet. */
-  formerLeaseOf({ id, call }: Attempt): number | undefined {
+  /** Returns the lease of an earlier call of the attempt. It may not be applied yet. */
+  formerLeaseOf({ id, call, sentAt }: Attempt): number | undefined {
     const lease = this.#byAttempt.get(id);
-    return lease?.attempt?.call === call ? undefined : lease?.id;
+    // A call that the client has given up can arrive after its repetition, whose jobs the client is working on.
+    return lease?.attempt && lease.attempt.call !== call && lease.attempt.sentAt <= sentAt ? lease.id : undefined;
   }
 
   /** Adds a proposed lease. Its time begins with `start`, when the worker gets the jobs. */
@@ -116,8 +117,10 @@ export class DeadlineWatch {
       const { atMs, untilMs = Number.POSITIVE_INFINITY } = lease.changed?.get(offset) ?? lease.common;
       return Math.min(atMs - monotonicMs, nowMs === 0 ? RETRY_MS : untilMs - nowMs);
     };
+    const stored = this.#state.leases.get(lease.id);
+    for (const offset of lease.changed?.keys() ?? []) if (stored?.find(offset) === -1) lease.changed?.delete(offset);
     // The end of its transaction settles a held job.
-    const offsets = this.#state.leases.get(lease.id)?.jobs.offsets.filter((offset) => !this.#state.held.has(offset)) ?? [];
+    const offsets = stored?.jobs.offsets.filter((offset) => !this.#state.held.has(offset)) ?? [];
     const overdue = offsets.filter((offset) => leftMsOf(offset) <= 0);
     if (overdue.length > 0) this.#overdue(lease.id, overdue, (hasFailed) => this.#checkAfter(lease, hasFailed ? RETRY_MS : 0));
     else this.#checkAfter(lease, Math.min(...offsets.map(leftMsOf)));

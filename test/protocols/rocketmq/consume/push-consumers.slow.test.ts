@@ -6,6 +6,18 @@ import { onStage, textsOf } from "./consumer-stage.js";
 
 const PUSHED = { autoRenew: true } as const;
 
+it("heartbeats keep the messages of a push consumer that has lost its stream", () =>
+  onStage(async ({ topic, consumer }) => {
+    await topic.send(1);
+    const slow = consumer();
+    const [message] = await slow.receive(PUSHED);
+    assert.equal(await consumer(1, { group: "Restored" }).forward(message), "OK");
+    for (let beats = 0; beats < 4; beats++) {
+      await slow.client.ok("Heartbeat", { group: { name: "Billing" } });
+      assert.deepEqual(await consumer(2).receive({ waitMs: 10_000 }), []);
+    }
+  }));
+
 describe("a push consumer", () => {
   it("keeps its messages while its stream to another broker lives, and loses them soon after its end", () =>
     onStage(async ({ topic, queue, consumer }) => {
@@ -46,6 +58,17 @@ describe("a push consumer", () => {
       assert.deepEqual([await consumer().forward(again[0]), await consumer().forward(again[0])], ["OK", "OK"]);
       assert.deepEqual(textsOf(await consumer().receive({ waitMs: 5_000 })), ["2#1"]);
       assert.deepEqual(textsOf(await consumer(1, { topic: `${topic.name}%Billing%dead` }).receive()), ["1#1"]);
+    }));
+
+  it("keeps its messages when a call that it has given up arrives after the repetition", () =>
+    onStage(async ({ topic, consumer }) => {
+      await topic.send(1);
+      const receiveSentAt = async (time: string) => {
+        const pushed = consumer(1, { clientId: "a" });
+        pushed.client.metadata.set("x-mq-date-time", `20270131T${time}Z`);
+        return textsOf(await pushed.receive({ ...PUSHED, attemptId: "x", waitMs: 2_000 }));
+      };
+      assert.deepEqual([await receiveSentAt("120030"), await receiveSentAt("120000"), await receiveSentAt("120100")], [["1#1"], [], ["1#1"]]);
     }));
 
   it("retries after the group's back-off at least, until the attempts are used up", () =>
