@@ -139,7 +139,8 @@ export class JobBatches {
     this.#readAhead.add({ index, bytesMax, entries: frames.length });
     // A group that has begun after the partition forgot these aborts counts them as unfinished.
     const aborted = frames.filter((frame) => frame.isAborted && this.#state.nextNeeded(frame.baseOffset) < endOffsetOf(frame));
-    if (aborted.length > 0) await this.#writer.write({ kind: "omit", offsets: aborted.flatMap((frame) => [frame.baseOffset, endOffsetOf(frame)]) });
+    if (aborted.length > 0)
+      await this.#writer.write({ kind: "omit", areAborted: true, offsets: aborted.flatMap((frame) => [frame.baseOffset, endOffsetOf(frame)]) });
     const [first, ...others] = frames.filter((frame) => hasRecords(frame) && !frame.isAborted).slice(0, READ_BATCHES_MAX);
     if (first === undefined) return undefined;
     const batch = await this.#decode(first);

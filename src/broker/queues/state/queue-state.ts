@@ -296,7 +296,7 @@ export class QueueState implements ModuleState {
         this.jobIds.sweep(this.keepsJobId(step.nowMs, logStartOffset, step.keepsDead));
         return undefined;
       case "omit":
-        forEachRange(step.offsets, (from, to) => this.omit(from, Math.min(to, this.#compactedTo)));
+        forEachRange(step.offsets, (from, to) => this.omit(from, Math.min(to, step.areAborted ? nextOffset : this.#compactedTo)));
         return undefined;
       case "purge":
         for (const [id, group] of this.groups) stepsOf(id, group).purge(Math.min(step.before, nextOffset));

@@ -176,7 +176,12 @@ export type QueueStep =
   /** Discards everything about the records before an offset, because an operator deletes them. */
   | { readonly kind: "purge"; readonly before: number }
   /** Forgets offsets whose records compaction had removed before a group began. `offsets` has the start and the end of each range. From feature level 6 on. */
-  | { readonly kind: "omit"; readonly offsets: readonly number[] }
+  | {
+      readonly kind: "omit";
+      readonly offsets: readonly number[];
+      /** The records exist, and only the object store knows that they are aborted. From feature level 9 on. */
+      readonly areAborted?: true;
+    }
   | PassScheduleStep
   /** Forgets the last occurrence of a schedule that the `QueuesView` of this version no longer has. */
   | { readonly kind: "end-schedule"; readonly schedule: number; readonly version: number };
