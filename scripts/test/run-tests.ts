@@ -3,6 +3,7 @@ import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { run } from "node:test";
 import { fileURLToPath } from "node:url";
+import { withoutCloud } from "../../test/support/without-cloud.js";
 import { groupsOf, isSlow } from "./groups.js";
 import type { Group } from "./run-group.js";
 import { TestReport } from "./test-report.js";
@@ -34,6 +35,7 @@ export async function runTests({ parts, withSlow, folder = DIST, timeoutMsPerFil
   // The profiles of the person who runs the tests may name a real cluster.
   process.env["XDG_CONFIG_HOME"] = join(scratch, "config");
   delete process.env["QUIRE_PROFILE"];
+  withoutCloud(process.env);
   // The tests trust only their own certificates, and Node would parse these in each of their processes, for about 100 ms.
   delete process.env["NODE_EXTRA_CA_CERTS"];
 

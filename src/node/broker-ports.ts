@@ -12,6 +12,7 @@ import { dial } from "../wire/channel/grpc-channel.js";
 import { createServer } from "../wire/server/grpc-server.js";
 import type { CreateServer, Dial } from "../wire/transport.js";
 import { freeAddress } from "./addresses.js";
+import { openTierStore, type TierStoreUser } from "./open-tier-store.js";
 
 /** The ports through which a broker uses time, randomness, files and the network. The simulation replaces all of them. */
 export interface BrokerPorts {
@@ -20,7 +21,7 @@ export interface BrokerPorts {
   readonly files: Files;
   readonly openStore: OpenStore;
   /** Called if `tiering.store` is set. Absent in a test cluster without a store. */
-  readonly openTierStore?: ((config: Config) => TierStore) | undefined;
+  readonly openTierStore?: ((config: Config, user: TierStoreUser) => TierStore) | undefined;
   readonly dial: Dial;
   readonly createServer: CreateServer;
   readonly listenSockets: ListenSockets;
@@ -37,6 +38,7 @@ export const systemPorts: BrokerPorts = {
   random: systemRandom,
   files: nodeFiles,
   openStore: openLevelStore,
+  openTierStore,
   dial,
   createServer,
   listenSockets: listenNodeSockets,

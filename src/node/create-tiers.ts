@@ -1,4 +1,7 @@
+import { onAbort } from "../base/on-abort.js";
+import { findState } from "../broker/partition/partition-state.js";
 import { LocalTiers } from "../broker/tiers/local-tiers.js";
+import { TierState } from "../broker/tiers/state/tier-state.js";
 import type { LocalView } from "../cluster/local-view.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -13,10 +16,12 @@ interface TiersParts {
 
 /** Returns undefined for a broker without a store. */
 export function createTiers({ config, ports, disk, metrics, logger }: BrokerContext, { view, replicas }: TiersParts): LocalTiers | undefined {
-  const opened = config.tiering.store === "" ? undefined : ports.openTierStore?.(config);
+  const stop = new AbortController();
+  const holdsObjects = () => [...replicas().all()].some((replica) => findState(replica, TierState)?.parts[0] !== undefined);
+  const opened = config.tiering.store === "" ? undefined : ports.openTierStore?.(config, { stopped: stop.signal, holdsObjects });
   if (opened === undefined) return undefined;
   const store = countedStore(opened, metrics);
-  return new LocalTiers({
+  const tiers = new LocalTiers({
     store,
     claim: { generation: () => Promise.resolve(1) },
     settings: config.tiering,
@@ -28,4 +33,6 @@ export function createTiers({ config, ports, disk, metrics, logger }: BrokerCont
     time: disk.time,
     logger: logger.child({ part: "tiers" }),
   });
+  onAbort(tiers.services.stopped, () => stop.abort());
+  return tiers;
 }

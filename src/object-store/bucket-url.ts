@@ -7,7 +7,10 @@ export type Addressing = (typeof ADDRESSING_STYLES)[number];
 const VIRTUAL_SERVICES = /^(s3([.-][\w.-]+)?\.amazonaws\.com(\.cn)?|(s3\.)?oss-[\w-]+\.aliyuncs\.com|cos\.[\w-]+\.myqcloud\.com)$/;
 
 /** Returns the URL below which a bucket has its objects. @throws QuireError INVALID_SETTING */
-export function bucketUrl({ endpoint, bucket, addressing }: { readonly endpoint: string; readonly bucket: string; readonly addressing: Addressing }): string {
+export function bucketUrl(
+  { endpoint, bucket, addressing }: { readonly endpoint: string; readonly bucket: string; readonly addressing: Addressing },
+  setting = "--s3-addressing",
+): string {
   const { protocol, host, hostname } = new URL(endpoint);
   const hasBucket = hostname.startsWith(`${bucket}.`);
   if (addressing === "auto" && hasBucket && VIRTUAL_SERVICES.test(hostname.slice(bucket.length + 1))) return endpoint;
@@ -16,5 +19,5 @@ export function bucketUrl({ endpoint, bucket, addressing }: { readonly endpoint:
   if (!isVirtual) return `${endpoint}/${bucket}`;
   const url = hasBucket && addressing === "virtual" ? endpoint : `${protocol}//${bucket}.${host}`;
   if (URL.canParse(url)) return url;
-  throw new QuireError("INVALID_SETTING", `--s3-addressing virtual needs an endpoint with a host name, not ${endpoint}; use --s3-addressing path`);
+  throw new QuireError("INVALID_SETTING", `${setting} virtual needs an endpoint with a host name, not ${endpoint}; use ${setting} path`);
 }

@@ -1,53 +1,68 @@
 import fs from "node:fs/promises";
 import path from "node:path";
-import { QuireError } from "../base/errors.js";
+import type { QuireError } from "../base/errors.js";
 import { systemRandom } from "../base/system-ports.js";
-import { byKey, checkedKey, type Store, type StoredFile } from "./store.js";
+import { type ByteRange, checkedKey, listAll, type Store, type StoredFile } from "./store.js";
+import { BACKUP_USE, type StoreUse, storeError } from "./store-use.js";
+
+const PAGE_FILES = 250;
 
 /** A destination in the file system. Only its owner can read what it writes. */
 export class FolderStore implements Store {
   readonly name: string;
   readonly #root: string;
+  readonly #use: StoreUse;
+  readonly #partialFolder: string | undefined;
 
-  constructor(folder: string) {
+  /** @param partialFolder the folder in the store for files that are being written. Without it, they are beside their targets. */
+  constructor(folder: string, use = BACKUP_USE, partialFolder?: string) {
+    this.#use = use;
+    this.#partialFolder = partialFolder;
     this.name = folder;
     this.#root = path.resolve(folder);
   }
 
-  /** A crash can leave a file that ends in `.partial`. `prune` removes it. */
+  /** A crash can leave a file that ends in `.partial`. `prune` or `SharedFolder` removes it. */
   async put(key: string, content: Buffer): Promise<void> {
     const file = this.#path(key);
-    const partial = `${file}.${systemRandom.uuid()}.partial`;
+    const stem = this.#partialFolder === undefined ? file : path.join(this.#path(this.#partialFolder), path.basename(file));
+    const partial = `${stem}.${systemRandom.uuid()}.partial`;
     try {
       await makeFolder(path.dirname(file));
+      if (stem !== file) await makeFolder(path.dirname(stem));
       await fs.writeFile(partial, content, { mode: 0o600, flag: "wx", flush: true });
       await fs.rename(partial, file);
       await syncFolder(path.dirname(file));
     } catch (thrown) {
       // The first error is the one that explains the failure.
       await fs.rm(partial, { force: true }).catch(() => {});
-      throw failure("write", file, thrown);
+      throw failure(this.#use, "write", file, thrown);
     }
   }
 
-  async get(key: string): Promise<Buffer | undefined> {
+  async get(key: string, range?: ByteRange): Promise<Buffer | undefined> {
     const file = this.#path(key);
-    return await fs.readFile(file).catch(unlessMissing("read", file));
+    return await (range === undefined ? fs.readFile(file) : readRange(file, range)).catch(unlessMissing(this.#use, "read", file));
   }
 
-  async list(folder: string): Promise<StoredFile[]> {
+  list(folder: string): Promise<StoredFile[]> {
+    return listAll(this.pages(folder));
+  }
+
+  async *pages(folder: string): AsyncIterable<StoredFile[]> {
     const files: StoredFile[] = [];
     const where = this.#path(folder);
-    for (const entry of (await fs.readdir(where, { withFileTypes: true }).catch(unlessMissing("list", where))) ?? []) {
+    for (const entry of (await fs.readdir(where, { withFileTypes: true }).catch(unlessMissing(this.#use, "list", where))) ?? []) {
       const key = `${folder}/${entry.name}`;
       if (!/^[\w-][\w.-]*$/.test(entry.name)) continue;
-      if (entry.isDirectory()) for (const file of await this.list(key)) files.push(file);
+      if (entry.isDirectory()) yield* this.pages(key);
       else {
-        const stat = await fs.stat(this.#path(key)).catch(unlessMissing("list", where));
+        const stat = await fs.stat(this.#path(key)).catch(unlessMissing(this.#use, "list", where));
         if (stat !== undefined) files.push({ key, bytes: stat.size, modifiedMs: stat.mtimeMs });
+        if (files.length === PAGE_FILES) yield files.splice(0);
       }
     }
-    return files.sort(byKey);
+    yield files;
   }
 
   async delete(key: string): Promise<void> {
@@ -55,11 +70,25 @@ export class FolderStore implements Store {
     await fs
       .unlink(file)
       .then(() => syncFolder(path.dirname(file)))
-      .catch(unlessMissing("delete", file));
+      .catch(unlessMissing(this.#use, "delete", file));
   }
 
   #path(key: string): string {
     return path.join(this.#root, checkedKey(key));
+  }
+}
+
+async function readRange(file: string, { from, to }: ByteRange): Promise<Buffer> {
+  const handle = await fs.open(file, "r");
+  try {
+    const content = Buffer.allocUnsafeSlow(to - from);
+    for (let bytes = 0; ; ) {
+      const { bytesRead } = await handle.read(content, bytes, content.length - bytes, from + bytes);
+      bytes += bytesRead;
+      if (bytesRead === 0 || bytes === content.length) return content.subarray(0, bytes);
+    }
+  } finally {
+    await handle.close();
   }
 }
 
@@ -81,16 +110,16 @@ async function syncFolder(folder: string): Promise<void> {
 }
 
 const unlessMissing =
-  (verb: string, file: string) =>
+  (use: StoreUse, verb: string, file: string) =>
   (thrown: unknown): undefined => {
-    if ((thrown as NodeJS.ErrnoException).code !== "ENOENT") throw failure(verb, file, thrown);
+    if ((thrown as NodeJS.ErrnoException).code !== "ENOENT") throw failure(use, verb, file, thrown);
     return undefined;
   };
 
-function failure(verb: string, file: string, thrown: unknown): QuireError {
+function failure(use: StoreUse, verb: string, file: string, thrown: unknown): QuireError {
   const { code, message } = thrown as NodeJS.ErrnoException;
   const what = `cannot ${verb} ${file}: ${message.replace(/, \w+ '.*/s, "")}`;
   if (code === "EACCES" || code === "EPERM")
-    return new QuireError("PERMISSION_DENIED", `${what}; run the command as the owner of the folder`, { cause: thrown });
-  return new QuireError("BACKUP_STORE_FAILED", `${what}; check the folder and its disk, and run the command again`, { cause: thrown });
+    return storeError(use, `${what}; run ${use.words.program} as the owner of the folder`, thrown, "PERMISSION_DENIED");
+  return storeError(use, `${what}; check the folder and its disk${use.words.again}`, thrown);
 }

@@ -1,144 +1,167 @@
-import { createHash, getFips } from "node:crypto";
-import { type AWSHeaders, S3mini } from "s3mini";
-import { QuireError } from "../base/errors.js";
+import type { QuireError } from "../base/errors.js";
 import type { Clock } from "../base/ports.js";
 import { retryDelayMs } from "../base/retry.js";
 import { holdProcess, systemClock, systemRandom } from "../base/system-ports.js";
-import { delay } from "../base/waiting.js";
-import { checkedResponse, S3Refusal } from "./s3-refusal.js";
-import { byKey, checkedKey, type Store, type StoredFile } from "./store.js";
+import { pause } from "../base/waiting.js";
+import { type Credentials, type Keys, NoCredentials } from "./credentials.js";
+import type { BucketLocation } from "./locate-bucket.js";
+import { checked, pageOf, rangeOf, S3Refusal } from "./s3-answers.js";
+import { checksumHeader, type S3Request, signed } from "./s3-signer.js";
+import { type HttpAnswer, sendHttp } from "./send-http.js";
+import { type ByteRange, checkedKey, listAll, type Store, type StoredFile } from "./store.js";
+import { type StoreUse, storeError, type Verb, within } from "./store-use.js";
 
-export interface S3Options {
-  /** The URL of the bucket. */
-  readonly url: string;
-  readonly region: string;
-  readonly bucket: string;
-  /** Empty, or a path that ends in `/`. */
-  readonly prefix: string;
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
+export interface S3Options extends BucketLocation {
+  readonly credentials: Credentials;
+  readonly use: StoreUse;
+  /** Ends all calls. */
+  readonly stopped?: AbortSignal;
 }
 
-/** The pauses between these attempts add up to about a minute. */
-const ATTEMPTS_MAX = 10;
+interface S3Ports {
+  readonly send: typeof sendHttp;
+  readonly clock: Pick<Clock, "after">;
+}
+
+interface Call<Result> extends S3Request {
+  readonly verb: Verb;
+  readonly key: string;
+  readonly bytes: number | undefined;
+  /** @throws S3Refusal */
+  readonly resultOf: (answer: HttpAnswer) => Result;
+}
+
 /** The limit until the service has answered once, because a wrong endpoint is then more likely than an outage. */
 const UNANSWERED_ATTEMPTS_MAX = 5;
-const DELAYS = { retryDelayMsMin: 200, retryDelayMsMax: 20_000 } as const;
-/** Enough for a chunk at 100 kB/s. */
-const REQUEST_MS_MAX = 200_000;
-const PAGE_KEYS = 1_000;
 
-/** A destination in a bucket. It contacts the URL of the bucket and nothing else: the library looks for no credentials, and redirects are not followed. */
+/** Files in a bucket. */
 export class S3Store implements Store {
   readonly name: string;
   keepsDeletedFiles = false;
+  ignoresRanges = false;
   readonly #options: S3Options;
-  readonly #clock: Pick<Clock, "after">;
-  readonly #s3: S3mini;
+  readonly #ports: S3Ports;
   #hasAnswered = false;
 
-  constructor(options: S3Options, ports: { readonly fetch: typeof fetch; readonly clock: Pick<Clock, "after"> } = { fetch, clock: systemClock }) {
-    const { url: endpoint, region, bucket, prefix, accessKeyId, secretAccessKey } = options;
-    this.name = `s3://${bucket}/${prefix}`.replace(/\/$/, "");
+  constructor(options: S3Options, ports: S3Ports = { send: sendHttp, clock: systemClock }) {
+    this.name = `s3://${options.bucket}/${options.prefix}`.replace(/\/$/, "");
     this.#options = options;
-    this.#clock = ports.clock;
-    this.#s3 = new S3mini({
-      endpoint,
-      region,
-      accessKeyId,
-      secretAccessKey,
-      requestAbortTimeout: REQUEST_MS_MAX,
-      fetch: async (url, init) => {
-        const response = await ports.fetch(url, { ...init, redirect: "manual" });
-        this.#hasAnswered = true;
-        return await checkedResponse(response, { isListing: new URL(String(url)).searchParams.has("list-type") });
-      },
-    });
+    this.#ports = ports;
   }
 
-  async put(key: string, content: Buffer): Promise<void> {
+  async put(key: string, body: Buffer): Promise<void> {
     const path = this.#path(key);
-    const checksum = checksumHeader(content);
-    await this.#request("write", key, () => this.#s3.putObject(path, content, undefined, undefined, checksum));
+    await this.#call({ verb: "write", key, bytes: body.length, method: "PUT", path, headers: await checksumHeader(body), body, resultOf: checked });
   }
 
-  async get(key: string): Promise<Buffer | undefined> {
-    const path = this.#path(key);
-    const content = await this.#request("read", key, () => this.#s3.getObjectArrayBuffer(path).catch(unlessMissing));
-    return content ? Buffer.from(content) : undefined;
+  async get(key: string, range?: ByteRange): Promise<Buffer | undefined> {
+    // HTTP has no empty range.
+    const headers = range === undefined ? {} : { range: `bytes=${range.from}-${Math.max(range.from, range.to - 1)}` };
+    const resultOf = (answer: HttpAnswer): Buffer | undefined => {
+      if (this.#isMissing(answer)) return undefined;
+      if (range === undefined) return checked(answer).body;
+      const content = rangeOf(answer, range);
+      this.ignoresRanges ||= answer.status === 200 && content.length < answer.body.length;
+      return content;
+    };
+    return await this.#call({ verb: "read", key, bytes: range && range.to - range.from, method: "GET", path: this.#path(key), headers, resultOf });
   }
 
   /** Each page has its own attempts, so that a service that throttles cannot keep a long listing from ending. */
-  async list(folder: string): Promise<StoredFile[]> {
-    const path = `${this.#path(folder)}/`;
-    const { length } = this.#options.prefix;
-    const files: StoredFile[] = [];
-    let token: string | undefined;
+  async *pages(folder: string): AsyncIterable<StoredFile[]> {
+    const first = { "list-type": "2", "max-keys": "1000", prefix: `${this.#path(folder)}/` };
+    let token = "";
     do {
-      const page = await this.#request("list", folder, () => this.#s3.listObjectsPaged("/", path, PAGE_KEYS, token));
-      for (const { Key, Size, LastModified } of page?.objects ?? []) files.push({ key: Key.slice(length), bytes: Size, modifiedMs: LastModified.getTime() });
-      token = page?.nextContinuationToken;
-    } while (token);
-    return files.sort(byKey);
+      const query: Record<string, string> = token === "" ? first : { "continuation-token": token, ...first };
+      const page = await this.#call({ verb: "list", key: folder, bytes: 0, method: "GET", path: "", query, resultOf: pageOf });
+      yield page.files.map((file) => ({ ...file, key: file.key.slice(this.#options.prefix.length) }));
+      token = page.token;
+    } while (token !== "");
+  }
+
+  list(folder: string): Promise<StoredFile[]> {
+    return listAll(this.pages(folder));
   }
 
   /** Never deletes a version: a bucket has versions so that a mistake or an intruder cannot destroy its content. */
   async delete(key: string): Promise<void> {
-    const path = this.#path(key);
-    const deleted = await this.#request("delete", key, () => this.#s3.deleteObject(path, { versionInfo: true }).catch(unlessMissing));
-    this.keepsDeletedFiles ||= deleted?.deleteMarker === true;
+    // Google Cloud Storage answers 404 to the deletion of a missing object.
+    const resultOf = (answer: HttpAnswer) => !this.#isMissing(answer) && checked(answer).headers["x-amz-delete-marker"] === "true";
+    if (await this.#call({ verb: "delete", key, bytes: 0, method: "DELETE", path: this.#path(key), resultOf })) this.keepsDeletedFiles = true;
   }
 
   #path(key: string): string {
     return this.#options.prefix + checkedKey(key);
   }
 
-  async #request<Result>(verb: string, key: string, send: () => Promise<Result>): Promise<Result> {
+  #isMissing(answer: HttpAnswer): boolean {
+    if (answer.status !== 404) return false;
+    const { code } = new S3Refusal(answer);
+    return this.#options.use.trustsAny404 ? code !== "NoSuchBucket" : code === "NoSuchKey";
+  }
+
+  async #call<Result>(call: Call<Result>): Promise<Result> {
+    const { use, stopped } = this.#options;
+    // Timers do not keep the process alive, and some commands have no connection that would.
+    const release = holdProcess();
+    try {
+      return await within(this.#ports.clock, use.limitsOf(call.verb, call.bytes).callMs, stopped, (signal) => this.#repeat(call, signal));
+    } catch (thrown) {
+      throw this.#failure(`cannot ${call.verb} ${this.name}/${call.key}`, thrown);
+    } finally {
+      release();
+    }
+  }
+
+  async #repeat<Result>(call: Call<Result>, signal: AbortSignal): Promise<Result> {
+    const { use, credentials } = this.#options;
     for (let attempt = 1; ; attempt++) {
+      signal.throwIfAborted();
+      const keys = await credentials.keys();
       try {
-        return await send();
+        return call.resultOf(await this.#send(call, keys, signal));
       } catch (thrown) {
         const refusal = thrown instanceof S3Refusal ? thrown : undefined;
-        const isLast = attempt >= (this.#hasAnswered ? ATTEMPTS_MAX : UNANSWERED_ATTEMPTS_MAX);
-        if (isLast || refusal?.isTransient === false) throw this.#failure(`cannot ${verb} ${this.name}/${key}`, thrown);
-        const delayMs = retryDelayMs(attempt, DELAYS, systemRandom) + Math.max(0, Math.min(refusal?.retryAfterMs ?? 0, DELAYS.retryDelayMsMax));
-        // Timers do not keep the process alive, and some commands have no connection that would.
-        const release = holdProcess();
-        await delay(this.#clock, delayMs);
-        release();
+        const mayPass = refusal === undefined || refusal.isTransient || (refusal.isDenial && credentials.renew(keys));
+        if (!mayPass || attempt >= use.attemptsMax || (!this.#hasAnswered && attempt >= UNANSWERED_ATTEMPTS_MAX)) throw thrown;
+        const askedMs = Math.max(0, Math.min(refusal?.retryAfterMs ?? 0, use.retryDelayMsMax));
+        await pause(this.#ports.clock, retryDelayMs(attempt, use, systemRandom) + askedMs, signal);
       }
     }
   }
 
+  async #send(call: Call<unknown>, keys: Keys, outer: AbortSignal): Promise<HttpAnswer> {
+    const { method, body } = call;
+    const { silenceMs, attemptMs } = this.#options.use.limitsOf(call.verb, call.bytes);
+    const { url, headers } = await signed(this.#options, call, keys);
+    if (body !== undefined) headers["content-type"] = "application/octet-stream";
+    const answer = await within(this.#ports.clock, attemptMs, outer, (signal) => this.#ports.send({ method, url, headers, body, silenceMs, signal }));
+    this.#hasAnswered = true;
+    return answer;
+  }
+
   #failure(what: string, cause: unknown): QuireError {
-    const { url, bucket, region } = this.#options;
+    const { url, bucket, region, use, stopped } = this.#options;
+    const { words } = use;
     const { origin } = new URL(url);
+    if (stopped?.aborted) return storeError(use, `${what}: ${words.program} is stopping`, cause);
+    if (cause instanceof NoCredentials) return storeError(use, `${what} without keys; ${cause.message}`, cause, "PERMISSION_DENIED");
     if (!(cause instanceof S3Refusal)) {
-      const { message, cause: inner } = cause as Error;
-      const why = inner instanceof Error && message === "fetch failed" ? inner.message : message;
-      return new QuireError("BACKUP_STORE_FAILED", `${what}: ${why}; check that ${origin} can be reached, and run the command again`, { cause });
+      // The error for a host with several addresses has no message.
+      const { message, code } = cause as NodeJS.ErrnoException;
+      return storeError(use, `${what}: ${message || code}; check that ${origin} can be reached${words.again || ` (${words.endpoint})`}`, cause);
     }
-    if (cause.code === "NoSuchBucket") return new QuireError("BACKUP_NOT_FOUND", `${origin} has no bucket ${bucket}; create it first`, { cause });
-    const failure = (remedy: string, reason: QuireError["reason"] = "BACKUP_STORE_FAILED"): QuireError =>
-      new QuireError(reason, `${what}: ${origin} answered ${cause.message}; ${remedy}`, { cause });
-    if (cause.isTransient) return failure(`${ATTEMPTS_MAX} attempts have failed, so run the command again later`);
+    if (cause.code === "NoSuchBucket") return storeError(use, `${origin} has no bucket ${bucket}; create it first`, cause, "BACKUP_NOT_FOUND");
+    const failure = (remedy: string, reason?: QuireError["reason"]) =>
+      storeError(use, `${what}: ${origin} answered ${cause.message}; ${remedy}`, cause, reason);
+    if (cause.isTransient) return failure(`${use.attemptsMax} attempts have failed, so ${words.later}`);
     if (cause.code === "RequestTimeTooSkewed") return failure("set the clock of this machine");
     if (cause.code === "InvalidObjectState") return failure("bring the file back from its archive, and give the bucket no rule that archives objects");
-    if (cause.status === 401 || cause.status === 403)
-      return failure("check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and the policy of the bucket", "PERMISSION_DENIED");
-    if (cause.region !== "" && cause.region !== region) return failure(`the bucket is in ${cause.region}, so set AWS_REGION and the endpoint to that region`);
-    return failure(`check the endpoint, --s3-addressing and the region, which is ${region} (AWS_REGION)`);
+    if (cause.code === "ExpiredToken") return failure("renew AWS_SESSION_TOKEN, or use a profile or a role, whose keys are refreshed", "PERMISSION_DENIED");
+    if (cause.isDenial)
+      return failure("check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and the policy of the bucket, or the profile or role", "PERMISSION_DENIED");
+    if (cause.region !== "" && cause.region !== region)
+      return failure(`the bucket is in ${cause.region}, so set ${words.region} and ${words.endpoint} to that region`);
+    return failure(`check ${words.endpoint}, ${words.addressing} and the region, which is ${region} (${words.region})`);
   }
-}
-
-/** The service refuses a damaged upload by this header, and Object Lock requires one. Every service knows MD5, but Node.js lacks it in FIPS mode. */
-function checksumHeader(content: Buffer): AWSHeaders {
-  const [name, algorithm] = getFips() === 0 ? ["content-md5", "md5"] : ["x-amz-checksum-sha256", "sha256"];
-  return { [name]: createHash(algorithm).update(content).digest("base64") };
-}
-
-/** Google Cloud Storage answers 404 to the deletion of a missing object too. */
-function unlessMissing(thrown: unknown): undefined {
-  if (thrown instanceof S3Refusal && thrown.status === 404 && thrown.code !== "NoSuchBucket") return undefined;
-  throw thrown;
 }

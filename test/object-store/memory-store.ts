@@ -1,4 +1,4 @@
-import { byKey, type Store, type StoredFile } from "../../src/object-store/store.js";
+import { type ByteRange, byKey, type Store, type StoredFile } from "../../src/object-store/store.js";
 
 export class MemoryStore implements Store {
   readonly name = "memory";
@@ -9,8 +9,12 @@ export class MemoryStore implements Store {
     this.files.set(key, { content, modifiedMs: this.nowMs });
   }
 
-  async get(key: string): Promise<Buffer | undefined> {
-    return this.files.get(key)?.content;
+  async get(key: string, range?: ByteRange): Promise<Buffer | undefined> {
+    return this.files.get(key)?.content.subarray(range?.from, range?.to);
+  }
+
+  async *pages(folder: string): AsyncIterable<StoredFile[]> {
+    yield await this.list(folder);
   }
 
   async list(folder: string): Promise<StoredFile[]> {

@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Addressing, bucketUrl } from "../../src/object-store/bucket-url.js";
+import { credentialsOf } from "../../src/object-store/credentials.js";
 import { S3Store } from "../../src/object-store/s3-store.js";
+import { BACKUP_USE } from "../../src/object-store/store-use.js";
 
 type Answer = () => Response;
 
@@ -19,24 +21,29 @@ const page = (keys: string[], next?: string): Answer => {
 };
 const ok: Answer = () => new Response("content");
 const reset: Answer = () => {
-  throw new TypeError("fetch failed", { cause: new Error("read ECONNRESET") });
+  throw new Error("read ECONNRESET");
 };
 
 /** The last answer is repeated. */
 function bucket(...answers: Answer[]) {
   const requests: { url: string; headers: Headers }[] = [];
   const pausesMs: number[] = [];
+  const credentials = credentialsOf({ AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" }, "");
   const store = new S3Store(
-    { url: "https://backups.s3.invalid", region: "us-east-1", bucket: "backups", prefix: "", accessKeyId: "id", secretAccessKey: "secret" },
+    { url: "https://backups.s3.invalid", region: "us-east-1", bucket: "backups", prefix: "", credentials, use: BACKUP_USE },
     {
-      async fetch(url, init) {
-        requests.push({ url: String(url), headers: new Headers(init?.headers) });
-        return (answers[Math.min(requests.length, answers.length) - 1] as Answer)();
+      async send({ url, headers }) {
+        requests.push({ url, headers: new Headers(headers) });
+        const answer = (answers[Math.min(requests.length, answers.length) - 1] as Answer)();
+        return { status: answer.status, headers: Object.fromEntries(answer.headers), body: Buffer.from(await answer.arrayBuffer()) };
       },
       clock: {
         after(ms, run) {
-          pausesMs.push(ms);
-          run();
+          // Pauses end at once, and time limits never.
+          if (ms < BACKUP_USE.limitsOf("read", 0).attemptMs) {
+            pausesMs.push(ms);
+            queueMicrotask(run);
+          }
           return { cancel() {} };
         },
       },

@@ -27,6 +27,15 @@ async function keepsContract(store: Store): Promise<void> {
     ["a/1", 5],
     ["a/b/2", large.length],
   ]);
+  const ranges = [
+    [1, 3],
+    [3, 9],
+    [5, 9],
+    [7, 9],
+    [2, 2],
+  ] as const;
+  assert.deepEqual(await Promise.all(ranges.map(async ([from, to]) => String(await store.get("a/1", { from, to })))), ["ew", "er", "", "", ""]);
+  assert.equal(await store.get("a/missing", { from: 0, to: 1 }), undefined);
   for (const _ of [1, 2]) await store.delete("a/1");
   assert.deepEqual(await listed("a"), [["a/b/2", large.length]]);
 }

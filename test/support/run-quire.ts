@@ -1,15 +1,16 @@
 /** Runs the command line in a process of its own. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { withoutCloud } from "./without-cloud.js";
 
 const MAIN = fileURLToPath(new URL("../../src/cli/quire.js", import.meta.url));
 
 /** Hides the profiles of the person who runs the tests, which may name a real cluster. The folder does not exist. */
 export const NO_PROFILES = { XDG_CONFIG_HOME: fileURLToPath(new URL("no-profiles", import.meta.url)) };
 
-/** The environment of this process, without settings and profiles of Quire. */
+/** The environment of this process, without settings and profiles of Quire and AWS. */
 export const quireEnvironment = (): NodeJS.ProcessEnv => ({
-  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("QUIRE_"))),
+  ...Object.fromEntries(Object.entries(withoutCloud({ ...process.env })).filter(([name]) => !name.startsWith("QUIRE_"))),
   ...NO_PROFILES,
 });
 

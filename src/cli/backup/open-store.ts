@@ -1,7 +1,10 @@
 import { QuireError } from "../../base/errors.js";
-import { ADDRESSING_STYLES, type Addressing, bucketUrl } from "../../object-store/bucket-url.js";
+import { ADDRESSING_STYLES, type Addressing } from "../../object-store/bucket-url.js";
+import { credentialsOf } from "../../object-store/credentials.js";
 import { FolderStore } from "../../object-store/folder-store.js";
+import { locateBucket } from "../../object-store/locate-bucket.js";
 import type { Store } from "../../object-store/store.js";
+import { BACKUP_USE } from "../../object-store/store-use.js";
 
 export const destinationArgument = { destination: { type: "string", demandOption: true, describe: "A folder, or s3://BUCKET/PATH" } } as const;
 
@@ -10,7 +13,7 @@ export const storeOptions = {
     type: "string",
     requiresArg: true,
     describe:
-      "Address of the S3 service. Default: AWS_ENDPOINT_URL. The keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, the region from AWS_REGION",
+      "Address of the S3 service. Default: AWS_ENDPOINT_URL. The keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a role, the region from AWS_REGION",
   },
   "s3-addressing": {
     choices: ADDRESSING_STYLES,
@@ -25,27 +28,15 @@ export interface StoreArgs {
   readonly "s3-addressing"?: Addressing | undefined;
 }
 
-/** Sends no request and creates nothing. @throws QuireError INVALID_SETTING */
+/** Sends no request to the store and creates nothing. @throws QuireError INVALID_SETTING */
 export async function openStore(args: StoreArgs, environment: NodeJS.ProcessEnv = process.env): Promise<Store> {
-  const { destination, "s3-endpoint": flag, "s3-addressing": addressing = "auto" } = args;
-  if (destination !== "" && !destination.includes("://")) return new FolderStore(destination);
-  const [, bucket, path = ""] = /^s3:\/\/([a-z0-9][a-z0-9.-]*)((?:\/[\w-][\w.-]*)*)\/?$/.exec(destination) ?? [];
-  if (bucket === undefined) refuse(`${JSON.stringify(destination)} is no destination; use a folder, or s3://BUCKET/PATH with letters, digits and . _ -`);
-  const endpoint = (flag || environment["AWS_ENDPOINT_URL_S3"] || environment["AWS_ENDPOINT_URL"] || "").replace(/\/$/, "");
-  if (!/^https?:\/\/[^/@?#]+$/.test(endpoint) || !URL.canParse(endpoint)) {
-    refuse(
-      `${destination} needs the address of its service, without a path; set --s3-endpoint or AWS_ENDPOINT_URL, such as https://s3.eu-west-1.amazonaws.com`,
-    );
-  }
-  const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey, AWS_SESSION_TOKEN: token } = environment;
-  if (!accessKeyId || !secretAccessKey) refuse(`${destination} needs keys; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`);
-  if (token) refuse("AWS_SESSION_TOKEN is set, but temporary credentials are not supported; use the access key of a user");
-  const region = environment["AWS_REGION"] || environment["AWS_DEFAULT_REGION"] || "us-east-1";
-  const url = bucketUrl({ endpoint, bucket, addressing });
+  const { destination: store, "s3-endpoint": endpoint, "s3-addressing": addressing } = args;
+  const bucket = locateBucket({ store, endpoint, addressing }, environment, BACKUP_USE);
+  if (bucket === undefined) return new FolderStore(store);
+  const credentials = credentialsOf(environment, bucket.region);
+  await credentials.keys().catch((cause: Error) => {
+    throw new QuireError("INVALID_SETTING", `${store} needs keys; ${cause.message}`, { cause });
+  });
   const { S3Store } = await import("../../object-store/s3-store.js");
-  return new S3Store({ url, region, bucket, prefix: path === "" ? "" : `${path.slice(1)}/`, accessKeyId, secretAccessKey });
-}
-
-function refuse(message: string): never {
-  throw new QuireError("INVALID_SETTING", message);
+  return new S3Store({ ...bucket, credentials, use: BACKUP_USE });
 }

@@ -1,0 +1,39 @@
+import { systemClock } from "../base/system-ports.js";
+import type { TierStore } from "../broker/tiers/tiers-port.js";
+import type { Config } from "../config/settings.js";
+import { locateBucket } from "../object-store/locate-bucket.js";
+import type { Store } from "../object-store/store.js";
+import { BROKER_USE } from "../object-store/store-use.js";
+
+export interface TierStoreUser {
+  /** Ends all calls. */
+  readonly stopped: AbortSignal;
+  /** Whether a partition has objects in the store. An empty folder is then not mounted. */
+  readonly holdsObjects: () => boolean;
+}
+
+/** Loads the adapter. Sends no request. @throws QuireError INVALID_SETTING */
+export async function loadTierStore({ tiering }: Config, user: TierStoreUser): Promise<Store> {
+  const bucket = locateBucket(tiering, process.env, BROKER_USE);
+  if (bucket === undefined) {
+    const { SharedFolder } = await import("../object-store/shared-folder.js");
+    return new SharedFolder(tiering.store, { ...user, landmark: "topics", clock: systemClock });
+  }
+  const { S3Store } = await import("../object-store/s3-store.js");
+  const { credentialsOf } = await import("../object-store/credentials.js");
+  return new S3Store({ ...bucket, credentials: credentialsOf(process.env, bucket.region), use: BROKER_USE, stopped: user.stopped });
+}
+
+/** Wrong settings keep a broker from starting. A store that is down, or missing credentials, do not. @throws QuireError INVALID_SETTING */
+export function openTierStore(config: Config, user: TierStoreUser): TierStore {
+  locateBucket(config.tiering, process.env, BROKER_USE);
+  const store = loadTierStore(config, user);
+  return {
+    put: async (key, content) => await (await store).put(key, content),
+    get: async (key, range) => await (await store).get(key, range),
+    delete: async (key) => await (await store).delete(key),
+    async *pages(folder) {
+      yield* (await store).pages(folder);
+    },
+  };
+}
