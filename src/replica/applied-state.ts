@@ -180,8 +180,11 @@ export class AppliedState implements Offloading {
   }
 
   #cutBefore(start: Offset): void {
-    const needed = this.#options.machine.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY;
-    this.#snapshots.cutBefore(offset(Math.max(start, this.#options.log.startOffset)), logIndex(Math.min(this.appliedIndex, needed - 1)));
+    const { machine, log } = this.#options;
+    const needed = machine.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY;
+    // After stored records, even segments without records wait for their upload, because readers go from one log index to the next.
+    const before = machine.storedThrough?.() ? start : offset(Math.max(start, log.startOffset));
+    this.#snapshots.cutBefore(before, logIndex(Math.min(this.appliedIndex, needed - 1)));
   }
 
   #saveSnapshot(): void {

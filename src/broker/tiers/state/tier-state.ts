@@ -85,8 +85,9 @@ export class TierState implements ModuleState {
       this.parts = this.parts.toSpliced(step.at, step.count, ...step.parts);
       this.version += 1;
     }
-    const first = this.parts[0]?.first ?? Number.POSITIVE_INFINITY;
-    this.damaged = this.damaged.filter(({ last }) => last >= first);
+    // Dropped parts and opened pages are deleted, so no check would ever find them intact.
+    const { first = Number.POSITIVE_INFINITY, level = 0 } = this.parts[0] ?? {};
+    this.damaged = this.damaged.filter((part) => part.first > first || (part.first === first && part.level <= level));
   }
 }
 

@@ -2,8 +2,8 @@ import { logIndex } from "../../../base/ids.js";
 import { KIB, MIB } from "../../../base/limits.js";
 import type { Replica } from "../../../replica/replica-ports.js";
 import { memoryForReads } from "../../../storage/log.js";
-import { abortedOffsets } from "../../readable-range.js";
 import { type LogObject, LogObjectWriter } from "../objects/log-object.js";
+import { abortedAmong } from "./aborted-among.js";
 
 const OUTLINE_ROOM = 16 * KIB;
 
@@ -16,8 +16,8 @@ export async function readObject(
   const [writer, memory] = [new LogObjectWriter(bytes + readBytes + OUTLINE_ROOM), memoryForReads(readBytes)];
   for (let next = first; next <= last && writer.bytes < bytes; ) {
     const frames = await replica.log.read(logIndex(next), logIndex(last), readBytes, "whole", memory);
-    const aborted = abortedOffsets(replica);
-    for (const frame of frames) if (writer.bytes < bytes) writer.add(frame, frame.isTransactional && aborted.has(frame.baseOffset));
+    const aborted = await abortedAmong(replica, frames);
+    for (const frame of frames) if (writer.bytes < bytes) writer.add(frame, aborted.has(frame.index));
     next += frames.length;
   }
   return writer.finish();

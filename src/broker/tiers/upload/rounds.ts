@@ -62,6 +62,8 @@ export class Rounds {
       await this.#makePages();
       await uploaded();
     }
+    // An earlier attempt may have ended between its last object and the page.
+    await this.#makePages();
     this.#lag.roundEnded();
     this.#capture = undefined;
     const needs = { offset: Math.max(capture.needs.offset, replica.logStartOffset), index: capture.needs.index };

@@ -48,7 +48,9 @@ export class UploadLag {
     const { published, parts } = state;
     const isOn = topic.settings.tiered === true;
     const hasExpired = parts[0] !== undefined && (published?.logStartOffset !== replica.logStartOffset || !isNeeded(parts[0], needsOf(replica)));
-    const isBehind = (isOn && this.hasRecords) || hasExpired || published?.topicVersion !== topic.version;
+    // The oldest page stays closed only while it is damaged.
+    const isClosed = (parts[0]?.level ?? 0) > 0;
+    const isBehind = (isOn && this.hasRecords) || hasExpired || isClosed || published?.topicVersion !== topic.version;
     this.#sinceMs = isBehind ? (this.#sinceMs ?? services.clock.monotonicMs()) : undefined;
     this.#isSpaceWanted = expired > state.storedThrough() && (parts.length > 0 || this.hasRecords);
     return this.ms >= services.settings.uploadAfterMs || (isOn && (this.#isSpaceWanted || (this.hasRecords && this.bytes >= objectBytesOf(topic))));
