@@ -15,6 +15,7 @@ import { checkFolder } from "./check-folder.js";
 import { checkOwnAddresses, judgePeer, type PeerAddress, type ProbedPeer, peerName } from "./check-network.js";
 import { checkQuorums, type Leaderless } from "./check-quorums.js";
 import { checkExpiries, checkSettings } from "./check-settings.js";
+import { checkStore } from "./check-store.js";
 import { isInUse } from "./disk-copy.js";
 import { type Finding, refusal, skipped, warning } from "./finding.js";
 import type { Copy, FolderContents } from "./folder-contents.js";
@@ -82,6 +83,7 @@ export async function examine(options: ExamineOptions): Promise<Examination> {
     ...checkClock({ savedMs: await new TimeFile(nodeFiles, config.dataFolder).load(), nowMs: systemClock.wallMs(), peers: clocks }),
     ...(await checkOwnAddresses(config, isRunning)),
     ...network,
+    ...(await checkStore(config)),
     ...(isRunning ? [] : lost.map(stillLost)),
     ...(cluster?.findings ?? []),
     ...checkQuorums({ missing, lost: lost.map(({ nodeId }) => nodeId), copies: copiesInUse(stored?.contents), cluster }, options.doctorCommand),

@@ -1,4 +1,4 @@
-export type CheckName = "settings" | "certificates" | "folder" | "database" | "journal" | "logs" | "clock" | "disk" | "network" | "cluster";
+export type CheckName = "settings" | "certificates" | "folder" | "database" | "journal" | "logs" | "clock" | "disk" | "network" | "store" | "cluster";
 
 /** The result of one check. */
 export interface Finding {

@@ -44,7 +44,7 @@ export function credentialsOf(environment: NodeJS.ProcessEnv, region: string, cl
 async function searchKeys(region: string): Promise<Keys> {
   const { defaultProvider } = await import("@aws-sdk/credential-provider-node");
   const requestHandler = { connectionTimeout: REQUEST_MS_MAX, socketTimeout: REQUEST_MS_MAX };
-  return await defaultProvider({ ignoreCache: true, parentClientConfig: { region }, clientConfig: { requestHandler } })();
+  return await defaultProvider({ ignoreCache: true, maxRetries: 2, parentClientConfig: { region }, clientConfig: { requestHandler } })();
 }
 
 /** Requests use the old keys during a search, and after its failure, until they expire or are refused. */

@@ -36,6 +36,16 @@ const textOf = (findings: readonly Finding[]): string =>
 
 test("a healthy folder has no findings, also after a check of all checksums", async () => assert.deepEqual(await troubleOf(copyOfFolder(), {}, true), []));
 
+test("the doctor checks the folder of tiering.store, and creates nothing there", async () => {
+  const [folder, store] = [copyOfFolder(), join(parent, "tiers")];
+  const trouble = async (value: string) => textOf(await troubleOf(folder, { "tiering-store": value }));
+  assert.match(await trouble(store), /^warning store: \S+ does not exist/);
+  fs.mkdirSync(store);
+  fs.mkdirSync(join(store, "topics"));
+  assert.deepEqual([await trouble(store), fs.readdirSync(store)], ["", ["topics"]]);
+  assert.match(await trouble("gs://b"), /^problem store: .* is no value for tiering.store/);
+});
+
 const CASES: readonly (readonly [string, (folder: string) => void, RegExp])[] = [
   ["a missing folder", (folder) => fs.rmSync(folder, { recursive: true }), /^warning folder: \S+ has no data/],
   ["a damaged identity file", (folder) => damage(join(folder, "identity"), "nodeId"), /^warning folder: the identity file .* is damaged/],

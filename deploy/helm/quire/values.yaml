@@ -38,6 +38,16 @@ settings: {}
 # Further environment variables, in the form of Kubernetes.
 env: []
 
+# The credentials for the bucket that settings.tiering.store and settings.tiering.endpoint name. Set at most one. EKS Pod Identity needs neither.
+tiering:
+  # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Restart the pods after you change it.
+  keysSecret: ""
+  # A role that trusts the brokers' service account. The pods get a token for it, which Kubernetes renews.
+  roleArn: ""
+  tokenAudience: sts.amazonaws.com
+# For platforms that give pods a role by an annotation, such as eks.amazonaws.com/role-arn.
+serviceAccountAnnotations: {}
+
 # Kubernetes cannot change these for a StatefulSet that exists.
 storage:
   size: 50Gi

@@ -11,8 +11,9 @@ const CHART = "deploy/helm/quire";
 const IMAGE = "--set=image.repository=registry.example/quire";
 const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   default: [],
-  open: ["--set=tls.source=none,replicas=1,founders=1,antiAffinity=preferred,hook.enabled=false,metrics.serviceMonitor=true"],
+  open: ["--set=tls.source=none,replicas=1,founders=1,antiAffinity=preferred,hook.enabled=false,metrics.serviceMonitor=true,tiering.keysSecret=keys"],
   full: [
+    "--set=settings.tiering.store=s3://history,tiering.roleArn=role,serviceAccountAnnotations.note=c",
     "--set=tls.source=cert-manager,replicas=17,rackLabel=topology.kubernetes.io/zone,storage.className=ssd,priorityClassName=high,image.pullSecrets={pull}",
     "--set=nodeSelector.disk=ssd,tolerations[0].operator=Exists,podLabels.team=a,podAnnotations.note=b,env[0].name=TZ,env[0].value=UTC",
     "--set=metrics.serviceMonitor=true,metrics.tokenSecret=token,metrics.labels.release=prometheus",
@@ -51,6 +52,8 @@ test("the chart refuses wrong values, and names the remedy", { skip }, async () 
     ["settings.nodeId=1", /settings.nodeId is set by the chart/],
     ["settings.processes=2", /settings.processes does not work with the chart/],
     ["metrics.serviceMonitor=true", /set metrics.tokenSecret, or/],
+    ["settings.tiering.store=/history", /the pods share no folder/],
+    ["tiering.keysSecret=keys,tiering.roleArn=role", /set only one/],
     ["metrics.alerts=true", /alerts/],
   ];
   for (const [value, message] of refusals) {
@@ -83,6 +86,16 @@ test("the brokers of the chart and of the Compose file have the temporary folder
   const mount = containers[0].volumeMounts.find(({ mountPath }: { mountPath: string }) => mountPath === "/tmp");
   assert.deepEqual(volumes.find(({ name }: { name: string }) => name === mount?.name)?.emptyDir, {});
   assert.deepEqual(parse(readFileSync("deploy/compose/compose.yaml", "utf8"))["x-broker"].tmpfs, ["/tmp"]);
+});
+
+test("the brokers get the keys of a store, or a token for its role, only on request", { skip }, async () => {
+  const podWith = async (value: string) => (await rendered("StatefulSet", `--set=${value}`)).spec.template.spec;
+  assert.doesNotMatch(JSON.stringify(await podWith("tiering=null")), /AWS_|serviceAccountToken/);
+  assert.deepEqual((await podWith("tiering.keysSecret=keys")).containers[0].env.at(-1).valueFrom.secretKeyRef, { name: "keys", key: "AWS_SECRET_ACCESS_KEY" });
+  const { containers, volumes } = await podWith("tiering.roleArn=role");
+  const [{ env, volumeMounts }] = containers;
+  const { path, audience } = volumes.at(-1).projected.sources[0].serviceAccountToken;
+  assert.deepEqual([env.at(-1), audience], [{ name: "AWS_WEB_IDENTITY_TOKEN_FILE", value: `${volumeMounts.at(-1).mountPath}/${path}` }, "sts.amazonaws.com"]);
 });
 
 test("scaling leaves the template of the pods as it is, also with cert-manager", { skip }, async () => {

@@ -136,6 +136,12 @@ securityContext:
 {{- range $name := list "processes" "machine" -}}
 {{- if hasKey $.Values.settings $name }}{{ fail (printf "settings.%s does not work with the chart, which runs, certifies and removes one broker for each pod; remove it, and raise replicas for more brokers" $name) }}{{ end -}}
 {{- end -}}
+{{- with dig "tiering" "store" "" .Values.settings -}}
+{{- if not (hasPrefix "s3://" .) }}{{ fail (printf "settings.tiering.store is %s, but the pods share no folder; use s3://BUCKET/PREFIX" .) }}{{ end -}}
+{{- end -}}
+{{- if and (.Values.tiering).keysSecret (.Values.tiering).roleArn -}}
+{{- fail "tiering.keysSecret would hide tiering.roleArn; set only one" -}}
+{{- end -}}
 {{- if and .Values.metrics.serviceMonitor (include "quire.isSecure" .) (not .Values.metrics.open) (not .Values.metrics.tokenSecret) -}}
 {{- fail "metrics.serviceMonitor needs a login; set metrics.tokenSecret, or metrics.open=true" -}}
 {{- end -}}

@@ -4,6 +4,9 @@ metadata:
   name: {{ include "quire.name" . }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quire.labels" . | nindent 4 }}
+  {{- with .Values.serviceAccountAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 automountServiceAccountToken: false
 {{- if .Values.rackLabel }}
 {{- $role := printf "%s.%s.read-nodes" (include "quire.name" .) .Release.Namespace }}

@@ -2,6 +2,8 @@
 {{- $name := include "quire.name" . -}}
 {{- $isSecure := include "quire.isSecure" . -}}
 {{- $hasCertManager := eq .Values.tls.source "cert-manager" -}}
+{{- /* With --reuse-values, a release of an older chart lacks this section and its defaults. */ -}}
+{{- $tiering := .Values.tiering | default dict -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -83,6 +85,14 @@ spec:
             - { name: QUIRE_TLS_CLIENT_CA_FILE, value: "/run/quire/tls/{{ $authority }}" }
             {{- end }}
             {{- include "quire.adminEnv" . | nindent 12 }}
+            {{- with $tiering.keysSecret }}
+            - { name: AWS_ACCESS_KEY_ID, valueFrom: { secretKeyRef: { name: {{ . | quote }}, key: AWS_ACCESS_KEY_ID } } }
+            - { name: AWS_SECRET_ACCESS_KEY, valueFrom: { secretKeyRef: { name: {{ . | quote }}, key: AWS_SECRET_ACCESS_KEY } } }
+            {{- end }}
+            {{- with $tiering.roleArn }}
+            - { name: AWS_ROLE_ARN, value: {{ . | quote }} }
+            - { name: AWS_WEB_IDENTITY_TOKEN_FILE, value: /run/quire/store/token }
+            {{- end }}
             {{- with .Values.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -123,6 +133,9 @@ spec:
             {{- if .Values.rackLabel }}
             - { name: rack, mountPath: /run/quire/rack, readOnly: true }
             {{- end }}
+            {{- if $tiering.roleArn }}
+            - { name: store, mountPath: /run/quire/store, readOnly: true }
+            {{- end }}
       volumes:
         - { name: settings, configMap: { name: {{ $name }} } }
         - { name: tmp, emptyDir: {} }
@@ -151,6 +164,12 @@ spec:
             sources:
               - serviceAccountToken: { path: token, expirationSeconds: 600 }
               - configMap: { name: kube-root-ca.crt }
+        {{- end }}
+        {{- if $tiering.roleArn }}
+        - name: store
+          projected:
+            sources:
+              - serviceAccountToken: { path: token, expirationSeconds: 3600, audience: {{ $tiering.tokenAudience | default "sts.amazonaws.com" | quote }} }
         {{- end }}
   # The claims outlive their pods. Otherwise `kubectl scale --replicas 0` would delete every record.
   volumeClaimTemplates:
