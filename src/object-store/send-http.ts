@@ -1,5 +1,6 @@
 import http, { type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import https from "node:https";
+import { systemClock } from "../base/system-ports.js";
 import { noAnswer } from "./store-use.js";
 
 export interface HttpRequest {
@@ -36,6 +37,11 @@ export function sendHttp({ method, url, headers, body, silenceMs, signal }: Http
         if (!request.writableFinished) request.destroy();
       }, fail);
     });
+    if (body === undefined) {
+      // Node lets the first timeout pass while a write is pending, as in a TLS handshake that gets no answer.
+      const timer = systemClock.after(silenceMs, () => fail(noAnswer(silenceMs)));
+      for (const event of ["response", "close"]) request.on(event, () => timer.cancel());
+    }
     request.end(body);
   });
 }
