@@ -151,7 +151,7 @@ groups:
           summary: Broker {{ $labels.instance }} accepts no records, because its disk is full
           cause: Less than `disk.reserveBytes` is free.
           effect: Producers get DISK_FULL for partitions that this broker leads or needs for its quorum. Consumers go on.
-          first_step: Find the largest topic in the dashboard, and delete old records with `quire topic trim` or `quire topic update --retention-size`.
+          first_step: Find the largest topic in the dashboard, and delete old records with `quire topic trim` or `quire topic update --retention-size`. For a tiered topic, use `--local-retention-size`, which deletes no history.
 
       - alert: QuireDiskFullSoon
         expr: quire_disk_full_seconds < 86400 and quire_disk_refuses_records == 0
@@ -162,7 +162,7 @@ groups:
           summary: The disk of broker {{ $labels.instance }} is full in {{ $value | humanizeDuration }}
           cause: Records arrive faster than old ones expire, or another program fills the disk.
           effect: The broker will accept no records.
-          first_step: Find the topic that grows in the dashboard, and limit its size with `quire topic update --retention-size`, or enlarge the disk.
+          first_step: Find the topic that grows in the dashboard, and limit its size with `quire topic update --retention-size`, or enlarge the disk. For a tiered topic, use `--local-retention-size`, which deletes no history.
 
       # Compared with the median, so that a cluster that is slow as a whole, for example because its brokers are far apart, is no alert.
       # A single leader with traffic has two followers. Their median is their mean, which neither can exceed five times, so the faster one counts.
