@@ -19,6 +19,7 @@ import { replicaMutants } from "./replica-mutants.js";
 
 import { resultMutants } from "./result-mutants.js";
 
+import { rocketmqMutants } from "./rocketmq-mutants.js";
 import { scheduleMutants } from "./schedule-mutants.js";
 
 import { storageMutants } from "./storage-mutants.js";
@@ -53,6 +54,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...compactionMutants,
   ...amqpMutants,
   ...mqttMutants,
+  ...rocketmqMutants,
   ...jobsMutants,
   ...writeMutants,
   ...consensusMutants,

@@ -41,6 +41,7 @@ const BREACHES: readonly (readonly [invariant: string, history: (steps: ReturnTy
   ["no recalled message is delivered", ({ send, deliver }) => deliver(send({ recalledMs: 2 }))],
   ["an acknowledged message does not return", ({ send, deliver, ack }) => deliver(ack(deliver(send())), 2)],
   ["a message stays invisible for its time", ({ send, deliver }) => deliver(deliver(send(), 1, HIDDEN).sent, 2)],
+  ["a message can be recalled until it is due", ({ ledger, send }) => ledger.recallRefused(send({ dueMs: 100 }))],
   ["attempts rise", ({ send, deliver }) => deliver(deliver(send()).sent)],
   ["a handle works during its invisible time", ({ ledger, send, deliver }) => ledger.ending(deliver(send(), 1, HIDDEN), "ack")("invalid")],
   ["a dead letter was forwarded or has failed every attempt", ({ ledger, send }) => ledger.deadLettered(group, send(), 2)],

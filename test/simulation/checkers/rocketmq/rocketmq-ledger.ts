@@ -89,6 +89,11 @@ export class RocketmqLedger {
     };
   }
 
+  recallRefused(sent: Sent): void {
+    const { now, slackMs, complain } = this.#options;
+    if (now() < (sent.dueMs ?? 0) - slackMs) complain("a message can be recalled until it is due", `${JSON.stringify(sent, rounded)} is refused at ${now()}`);
+  }
+
   deadLettered(group: GroupRules, sent: Sent, attempts: number): void {
     const [key, deliveries] = [keyOf(group, sent), this.#deliveriesOf(group, sent)];
     if (!this.#deadLetters.has(key)) this.count("dead letters");

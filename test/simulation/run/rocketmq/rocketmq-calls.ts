@@ -16,8 +16,8 @@ interface CallsOptions {
   readonly complain: Complain;
 }
 
-/** The default of the official clients. */
-const CALL_MS = 3_000;
+/** The default of the official clients, and a time within which the broker gives up first. */
+const CALL_MS = [3_000, 8_000];
 const RECONNECT_MS = 500;
 /** Besides these, faults explain only the codes of server errors. */
 const USUAL_CODES: readonly number[] = [Code.OK, Code.MESSAGE_NOT_FOUND, Code.TOO_MANY_REQUESTS];
@@ -81,7 +81,7 @@ export class RocketmqCalls {
   #limits(waitMs: number) {
     const nowMs = this.#options.process.clock.wallMs();
     this.#metadata.set("x-mq-date-time", new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, ""));
-    return { metadata: this.#metadata, deadline: nowMs + waitMs + CALL_MS };
+    return { metadata: this.#metadata, deadline: nowMs + waitMs + (this.#options.random.pick(CALL_MS) ?? 0) };
   }
 
   #check(path: string, status: Status | null, expected: readonly number[]): void {

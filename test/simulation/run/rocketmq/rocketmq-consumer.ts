@@ -27,8 +27,9 @@ export async function consume(life: RocketmqLife, group: RocketmqGroup): Promise
     const [askedMs, invisibleMs] = [now(), isPush ? PUSHED_MS : drawInvisibleMs(life)];
     const own = isPush ? { autoRenew: true, attemptId } : { invisibleDuration: protoTimeOf(invisibleMs) };
     const messages = await calls.receive({ ...common, ...own, batchSize: random.pick([1, 4, 32]) ?? 1 }, WAIT_MS);
-    // The network alone loses few answers.
-    if (messages === undefined || (run.phase === "faults" && random.oneIn(15))) await pause(FAILED_RECEIVE_MS);
+    // The network alone loses few answers. After the faults, only the repeated id brings back those of a push consumer.
+    const isLost = (): boolean => (run.phase === "faults" ? random.oneIn(15) : run.phase === "last" && isPush && random.oneIn(4));
+    if (messages === undefined || isLost()) await pause(FAILED_RECEIVE_MS);
     else {
       attemptId = random.uuid();
       const receive = { group, askedMs, receivedMs: now(), invisibleUntilMs: askedMs + invisibleMs };

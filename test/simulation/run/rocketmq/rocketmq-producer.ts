@@ -95,6 +95,7 @@ async function send(life: RocketmqLife, kind: Kind): Promise<boolean> {
 async function recall({ run, calls, now }: RocketmqLife, sent: Sent, recallHandle: string): Promise<void> {
   sent.mayBeRecalled = true;
   const response = await calls.unary(messagingService.RecallMessage, { topic, recallHandle }, Code.BAD_REQUEST);
+  if (response?.status?.code === Code.BAD_REQUEST) run.ledger.recallRefused(sent);
   if (response?.status?.code !== Code.OK) return;
   sent.recalledMs = now();
   run.ledger.count("recalls");
