@@ -5,7 +5,7 @@ import { posix } from "node:path";
 import { test } from "node:test";
 
 /** These parts of the broker read each other's state, so they count as one folder. */
-const MODULES = /^(producers|group-offsets|queues|compaction|transactions|kafka-groups|kafka-transactions|copies\/state)\/|^readable-range\./;
+const MODULES = /^(producers|group-offsets|queues|compaction|transactions|kafka-groups|kafka-transactions|copies\/state|tiers\/state)\/|^readable-range\./;
 
 const folderOf = (file: string): string => (file.includes("/") ? file.slice(0, file.indexOf("/")) : "the root");
 

@@ -19,7 +19,7 @@ const CHECKS_MIN = 6;
 const BYTES_PER_CHECK = 64 * KIB;
 
 export interface PlannedPartition {
-  readonly replica: Pick<Replica, "log" | "highWatermark">;
+  readonly replica: Pick<Replica, "log" | "machine" | "highWatermark">;
   readonly partition: PartitionState;
   readonly settings: CompactionSettings & { readonly segmentAgeMs: number };
   readonly now: Moment;
