@@ -17,10 +17,15 @@ install_postgresql() {
   compgen -G "/usr/lib/postgresql/*/bin/initdb" > /dev/null || command -v initdb > /dev/null || apt_install postgresql
 }
 
-# An S3 server for the tests of backups.
+# An S3 server for the tests of backups and of tiered storage.
 install_minio() {
   export PATH="$PATH:$tools/minio/bin"
   command -v minio > /dev/null || micromamba create -yq -p "$tools/minio" -c conda-forge minio-server > /dev/null || lacks minio
+}
+
+install_seaweedfs() {
+  export PATH="$PATH:$tools/seaweedfs/bin"
+  command -v weed > /dev/null || micromamba create -yq -p "$tools/seaweedfs" -c conda-forge seaweedfs > /dev/null || lacks seaweedfs
 }
 
 install_deploy_tools() {
