@@ -184,3 +184,9 @@ export const jobAlreadyExists = (
     `the flow was not created, because the job id ${JSON.stringify(jobId)} is taken in ${topic}/${partition}; use another id, or wait until it is free`,
     { details: { topic, partition, jobId, sequences: sequences.join(",") } },
   );
+
+export const readOnlyTopic = (topic: string): QuireError =>
+  new QuireError(
+    "PRECONDITION_FAILED",
+    `topic ${topic} is attached read-only; write to the cluster that owns the store, or, if it is lost, run quire restore --attach --take-over`,
+  );

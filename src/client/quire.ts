@@ -12,6 +12,7 @@ import type { Statistics } from "./admin/statistics.js";
 import type { TopicDescription } from "./admin/topic-description.js";
 import { Transactions } from "./admin/transactions.js";
 import type { BackupCalls } from "./backup/backup-calls.js";
+import type { StoreCalls } from "./backup/store-calls.js";
 import { type ClientParts, createClientParts } from "./client-parts.js";
 import { type CloseOnSignalOptions, closeOnSignal } from "./close-on-signal.js";
 import type { BatchCompressor } from "./compression/batch-compressor.js";
@@ -87,6 +88,12 @@ export class Quire implements AsyncDisposable {
   async backupCalls(): Promise<BackupCalls> {
     const { BackupCalls } = await import("./backup/backup-calls.js");
     return new BackupCalls(this.#parts);
+  }
+
+  /** Returns the calls for `quire restore --attach`. @internal */
+  async storeCalls(): Promise<StoreCalls> {
+    const { StoreCalls } = await import("./backup/store-calls.js");
+    return new StoreCalls(this.#parts);
   }
 
   /** Aborted when the client has closed. @internal */

@@ -172,6 +172,7 @@ export class Reconciler {
       // The partition may have moved away and back since this broker last looked.
       if (assigned !== undefined) return "again";
     } else if (action === "start" && assigned !== undefined) {
+      if (this.#options.machine.state.sections.store.seeds.get(id) === null) return "again";
       await this.#start(id, assigned);
     } else if (running) {
       this.#updateSettings(id);
@@ -217,7 +218,8 @@ export class Reconciler {
     const initial: Configuration = found === undefined ? NOBODY : withoutLearners(found.partition.initial);
     // `#stored` is updated before the start, because even a failed start may have written data that must be removed later.
     this.#stored.set(id, replicaId);
-    await this.#options.host.start({ replicaSetId: id, replicaId, initial, logSettings });
+    const seed = this.#options.machine.state.sections.store.seeds.get(id);
+    await this.#options.host.start({ replicaSetId: id, replicaId, initial, logSettings, ...(seed && { seed }) });
     this.#settings.set(id, logSettings);
   }
 

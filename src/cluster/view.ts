@@ -101,6 +101,8 @@ export interface TopicInfo extends TopicSpec {
   readonly createdMs: number;
   /** The number of partitions before the first ones were added at feature level 9 or higher; absent until then. Half messages use only these. */
   readonly originalPartitions?: number;
+  /** Set for a topic that was attached from the store of another cluster. It accepts no records, and changes nothing in the store. */
+  readonly isReadOnly?: true;
   /** Rises with every change to the topic. */
   readonly version: number;
   readonly assignments: readonly PartitionInfo[];

@@ -1,9 +1,11 @@
 /** Reads one replica of a stopped broker: the extent of its log, and the state after its last entry. */
 
-import { indexPlus, type LogIndex, type Offset, type Term } from "../base/ids.js";
+import { indexPlus, type LogIndex, type Offset, offset, type Term } from "../base/ids.js";
 import { MIB } from "../base/limits.js";
 import { EntryKind } from "../base/records/entry-kind.js";
 import { endOffsetOf, type Frame } from "../base/records/frame.js";
+import { findState } from "../broker/partition/partition-state.js";
+import { TierState } from "../broker/tiers/state/tier-state.js";
 import type { Configuration, Doubt, LogPosition, TermRun } from "../consensus/types.js";
 import type { Disk } from "../node/disk.js";
 import { decodeConfiguration } from "../replica/configuration-codec.js";
@@ -32,6 +34,8 @@ export interface LogExtent {
   readonly last: LogPosition;
   readonly termRuns: readonly TermRun[];
   readonly startOffset: Offset;
+  /** Present if earlier records are only in the object store. */
+  readonly localStartOffset?: Offset;
   readonly endOffset: Offset;
   readonly bytes: number;
   /** The cluster time of the last entry; 0 if it is unknown. */
@@ -108,11 +112,19 @@ async function replay(log: Log, snapshot: Snapshot, machine: StateMachine): Prom
   const doubt = damage === undefined ? log.doubt?.kind : "damaged";
   // Compaction keeps records in later entries, so a log may have records before its first batch. If damage has removed these entries, the state still
   // names the batches or chunks that they had replaced, which are dropped.
-  const lacksRecords =
-    log.startOffset > (machine.firstBatchOffset?.() ?? 0) || (machine.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY) <= log.logStart.index;
-  const startOffset = lacksRecords ? log.startOffset : (machine.logStartOffset?.() ?? log.startOffset);
+  const kept = beginningOf(log, machine);
+  const lacksRecords = kept.startOffset > (machine.firstBatchOffset?.() ?? 0) || (machine.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY) < kept.first;
+  const startOffset = lacksRecords ? offset(kept.startOffset) : (machine.logStartOffset?.() ?? log.startOffset);
+  const notes = { ...(doubt && { doubt }), ...(kept.first <= log.logStart.index && { localStartOffset: log.startOffset }) };
   const { logStart: start, termRuns, bytes } = log;
-  return { start, committed, last, termRuns: [...termRuns], startOffset, endOffset, bytes, lastAcceptedMs, configuration, ...(doubt && { doubt }), damage };
+  return { start, committed, last, termRuns: [...termRuns], startOffset, endOffset, bytes, lastAcceptedMs, configuration, ...notes, damage };
+}
+
+/** Returns the first entry in either tier. The stored entries count only if they reach the local log. */
+function beginningOf({ logStart, startOffset }: Log, machine: StateMachine): { readonly first: number; readonly startOffset: number } {
+  const { parts } = findState({ machine }, TierState) ?? new TierState();
+  const [oldest, through] = [parts[0], parts.at(-1)?.last ?? 0];
+  return oldest !== undefined && oldest.first <= logStart.index && through >= logStart.index ? oldest : { first: logStart.index + 1, startOffset };
 }
 
 /** Reads all entries, and returns the last damage with the end of its segment. */

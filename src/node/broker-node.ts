@@ -65,7 +65,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
     random: ports.random,
   });
   const ownLeaderships = new OwnLeaderships(clock, (changes) => network.announceLeaderships(changes));
-  const tiers: LocalTiers | undefined = createTiers(context, { view, replicas: () => replicas });
+  const tiers: LocalTiers | undefined = createTiers(context, { view, metadata, replicas: () => replicas });
   const replicas = createReplicaManager(context, { metadata, view, network, ownLeaderships, tiers, reconciler: () => controlPlane.reconciler, observer });
   const controlPlane = createControlPlane(context, { view, metadata, replicas, ownLeaderships, hasRoomAt });
   const toCluster = { queueCluster: (): QueueCluster => queueCluster(routing, recordCodec), askLeaders: ownAskLeaders((): Routing => routing, linkCalls) };
@@ -77,7 +77,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const tunnelStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
   // The pipes of AMQP and MQTT fill both directions too.
   const relayStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
-  const routing = createRequestRouting(context, { view, replicas, controlPlane, dataPlane, coordinator, peerStreams, relayStreams });
+  const routing = createRequestRouting(context, { view, replicas, tiers, controlPlane, dataPlane, coordinator, peerStreams, relayStreams });
   observer?.routed?.(routing);
   const statistics = createStatistics(context, { view, replicas, dataPlane, routing, tiers, clientServer: () => clientServer });
   const guards = createClientGuards(context, routing);

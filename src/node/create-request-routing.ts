@@ -1,6 +1,7 @@
 import { writeLimits } from "../base/limits.js";
 import type { LocalDataPlane } from "../broker/data-plane.js";
 import type { GroupCoordinator } from "../broker/groups/group-coordinator.js";
+import type { LocalTiers } from "../broker/tiers/local-tiers.js";
 import type { LocalView } from "../cluster/local-view.js";
 import { ForwardedCalls } from "../links/forwarded-calls.js";
 import { dialledPipe } from "../links/peer-pipes.js";
@@ -17,6 +18,7 @@ import type { ControlPlane } from "./create-control-plane.js";
 import { recordCodec } from "./record-codec.js";
 
 interface RequestRoutingParts {
+  readonly tiers: LocalTiers | undefined;
   readonly replicas: Pick<ReplicaManager, "get">;
   readonly view: LocalView;
   readonly controlPlane: ControlPlane;
@@ -47,7 +49,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
       transactions: dataPlane.transactions,
       accessAdmin: controlPlane.controller,
       amqpAdmin: controlPlane.controller,
-      operationsAdmin: controlPlane.controller,
+      operationsAdmin: { ...controlPlane.controller, store: parts.tiers?.keeper.admin },
       clock,
       time: disk.time,
       administrators: config.auth.administrators,

@@ -2,7 +2,9 @@ import { onAbort } from "../base/on-abort.js";
 import { findState } from "../broker/partition/partition-state.js";
 import { LocalTiers } from "../broker/tiers/local-tiers.js";
 import { TierState } from "../broker/tiers/state/tier-state.js";
+import { storeMetadata } from "../cluster/controller/store-metadata.js";
 import type { LocalView } from "../cluster/local-view.js";
+import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
 import type { LocalReplicaManager } from "../replica/replica-manager.js";
 import type { BrokerContext } from "./broker-context.js";
 import { countedStore } from "./counted-store.js";
@@ -11,11 +13,12 @@ const PERIOD_MS_MAX = 1_000;
 
 interface TiersParts {
   readonly view: LocalView;
+  readonly metadata: MetadataMachine;
   readonly replicas: () => LocalReplicaManager;
 }
 
 /** Returns undefined for a broker without a store. */
-export function createTiers({ config, ports, disk, metrics, logger }: BrokerContext, { view, replicas }: TiersParts): LocalTiers | undefined {
+export function createTiers({ config, ports, disk, metrics, logger }: BrokerContext, { view, metadata, replicas }: TiersParts): LocalTiers | undefined {
   const stop = new AbortController();
   const holdsObjects = () => [...replicas().all()].some((replica) => findState(replica, TierState)?.parts[0] !== undefined);
   const opened = config.tiering.store === "" ? undefined : ports.openTierStore?.(config, { stopped: stop.signal, holdsObjects });
@@ -23,7 +26,10 @@ export function createTiers({ config, ports, disk, metrics, logger }: BrokerCont
   const store = countedStore(opened, metrics);
   const tiers = new LocalTiers({
     store,
-    claim: { generation: () => Promise.resolve(1) },
+    metadata: storeMetadata({ view, machine: metadata, host: { get: (id) => replicas().get(id) }, random: ports.random, logger }),
+    formerIds: metadata.state.founding.recoveredFrom ?? [],
+    replicaOf: (id) => replicas().get(id),
+    random: ports.random,
     settings: config.tiering,
     view,
     replicas: () => replicas().all(),

@@ -1,3 +1,4 @@
+import { inflateSync } from "node:zlib";
 import { assert } from "../base/assert.js";
 import { QuireError } from "../base/errors.js";
 import { indexPlus, type LogIndex, logIndex, offset, type ReplicaId, term } from "../base/ids.js";
@@ -223,8 +224,13 @@ async function deleteFormer({ spec, known, store, logs, logger }: OpenOptions): 
 }
 
 async function createIfAbsent({ spec, known, store, machine }: OpenOptions): Promise<void> {
-  const { replicaSetId, replicaId } = spec;
-  if (known?.replicaId !== replicaId) await store.createReplica({ replicaSetId, replicaId }, initialSnapshot(spec, machine));
+  const { replicaSetId, replicaId, seed } = spec;
+  if (known?.replicaId === replicaId) return;
+  if (seed === undefined) return await store.createReplica({ replicaSetId, replicaId }, initialSnapshot(spec, machine));
+  const start = { index: logIndex(seed.index), term: term(seed.term), nextOffset: offset(seed.nextOffset) };
+  // With this mark, `finishInstallation` moves the start of the log, also after a crash.
+  await store.put(installingKey(replicaSetId), Buffer.from(JSON.stringify(start)));
+  await store.createReplica({ replicaSetId, replicaId }, { ...start, configuration: spec.initial, state: inflateSync(Buffer.from(seed.state, "base64")) });
 }
 
 /**

@@ -7,6 +7,7 @@
 import type { LogIndex, NodeId, Offset, ReplicaId, ReplicaSetId, Term } from "../base/ids.js";
 import type { BodyFormatCode } from "../base/records/frame.js";
 import type { RecordBatchHeader, RecordIndex } from "../base/records/record-batch.js";
+import type { Seed } from "../base/topics/stored-topics.js";
 import type { Configuration, EntryKindCode, Member, MemberProgress, Message, QuorumSet, Role, SnapshotMeta } from "../consensus/types.js";
 import type { Frame, Log, LogSettings, ReadDetail } from "../storage/log.js";
 import type { ReplicaRecord } from "../storage/replica-store.js";
@@ -176,6 +177,8 @@ export interface ReplicaSpec {
    * no voters if this broker does not know the configuration.
    */
   readonly initial: Configuration;
+  /** The state with which a new replica begins, in place of an empty one. */
+  readonly seed?: Seed;
   readonly logSettings: LogSettings;
 }
 

@@ -92,6 +92,14 @@ export async function deleteTopic(routing: Routing, name: string, context: CallC
   await Promise.all([awaitChange(routing, context, isGone), awaitBrokers(routing, { topic: name, topicId: topicId ?? "" }, context)]);
 }
 
+/** Waits for at most `VISIBLE_MS_MAX` until this broker's cluster view shows an attached topic with its leaders. */
+export function awaitAttached(routing: Routing, name: string, isReadOnly: boolean, context: CallContext): Promise<void> {
+  return awaitChange(routing, context, () => {
+    const topic = routing.view.topic(name);
+    return topic !== undefined && (topic.isReadOnly === true) === isReadOnly && hasLeaders(routing.view, topic.assignments);
+  });
+}
+
 /** @throws QuireError NOT_READY, TOPIC_NOT_FOUND */
 export function findTopic({ view, topicLookup }: Routing, name: string, context: CallContext): Promise<TopicInfo> {
   return topicLookup.withNewest([name], context, () => {

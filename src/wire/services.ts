@@ -93,6 +93,9 @@ export type OperationsService = {
   readonly ListMoves: UnaryMethod<operations.ListMovesRequest, operations.ListMovesResponse>;
   readonly CancelMoves: UnaryMethod<operations.CancelMovesRequest, operations.CancelMovesResponse>;
   readonly ThrottleMoves: UnaryMethod<operations.ThrottleMovesRequest, messages.Empty>;
+  readonly DescribeStore: UnaryMethod<operations.DescribeStoreRequest, operations.DescribeStoreResponse>;
+  readonly TakeOverStore: UnaryMethod<messages.Empty, operations.TakeOverStoreResponse>;
+  readonly AttachTopic: UnaryMethod<operations.AttachTopicRequest, operations.AttachTopicResponse>;
 };
 export const operationsService = service<OperationsService>("quire.v1.OperationsService");
 

@@ -67,7 +67,9 @@ export async function exportLog(
   const wanted = frames.filter((frame) => frame.baseOffset < range.endOffset && !(frame.isTransactional && aborted.has(endOffsetOf(frame) - 1)));
   // A pass removes records long before the compacted offset reaches those that replace them.
   const replacingOffset = range.offset < compacted ? (findState(replica, PassState)?.recent.at(-1)?.offset ?? compacted) : 0;
-  const batches = wanted.map(fromFrame);
+  // A restore to a point in time would take the transactions of another cluster for late ones of this cluster's producers.
+  const attachedThrough = findState(replica, TierState)?.attachedThrough ?? 0;
+  const batches = wanted.map((frame) => (frame.index > attachedThrough ? fromFrame(frame) : { ...fromFrame(frame), producerId: 0, epoch: 0 }));
   const [first] = wanted;
   // The read before may have ended with a part of a Kafka batch, which compaction has divided differently since.
   if (first !== undefined && first.baseOffset < range.offset && range.offset < compacted && range.offset > earliestOffset(replica) && hasPlainBody(first)) {

@@ -91,7 +91,7 @@ export class Compactor {
     const { machine: partition, term } = replica;
     // After a restart, the view has the settings of an old snapshot until it is ready.
     const found = replica.serving && view.ready && !this.#isStopped ? view.partitionOf(replica.replicaSetId) : undefined;
-    const compaction = found && compactionOf(found.topic.settings);
+    const compaction = found?.topic.isReadOnly ? undefined : found && compactionOf(found.topic.settings);
     if (found === undefined || compaction === undefined || !(partition instanceof PartitionState)) return undefined;
     const now = time.now();
     if (now.earliestMs === 0 || clock.monotonicMs() < (this.#waitingUntilMs.get(replica) ?? Number.NEGATIVE_INFINITY)) return undefined;

@@ -107,6 +107,13 @@ export class PartitionState implements StateMachine, ModuleStates {
     }
   }
 
+  /** Sets the offsets of a new state whose records are in an object store. */
+  beginAt({ logStartOffset, nextOffset }: { readonly logStartOffset: Offset; readonly nextOffset: Offset }): void {
+    this.#logStartOffset = logStartOffset;
+    this.#nextOffset = nextOffset;
+    this.#snapshotVersion = 2;
+  }
+
   blank(): Buffer {
     return new PartitionState(this.#modules).snapshot();
   }

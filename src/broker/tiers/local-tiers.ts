@@ -3,17 +3,20 @@ import { QuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { findState } from "../partition/partition-state.js";
+import { ReadOnlyReplica } from "./attach/read-only-replica.js";
 import { partitionFolder } from "./objects/object-names.js";
 import { Pages } from "./objects/pages.js";
+import type { OwnerServices } from "./owner/claims.js";
 import { type HistoryParts, TieredHistory } from "./read/history.js";
 import { ObjectReader } from "./read/object-reader.js";
 import type { History } from "./state/history-of.js";
 import { TierState } from "./state/tier-state.js";
+import { StoreKeeper } from "./store-keeper.js";
 import { type TierReport, tierLimits } from "./tiers-port.js";
 import type { TierServices } from "./upload/tier-services.js";
 import { TieredReplica } from "./upload/tiered-replica.js";
 
-export interface LocalTiersOptions extends Omit<TierServices, "pages" | "transfers" | "stopped"> {
+export interface LocalTiersOptions extends OwnerServices, Omit<TierServices, "claim" | "pages" | "transfers" | "stopped"> {
   readonly replicas: () => Iterable<Replica>;
   readonly isDiskLow: () => boolean;
   readonly periodMs: number;
@@ -23,6 +26,8 @@ export interface LocalTiersOptions extends Omit<TierServices, "pages" | "transfe
 export class LocalTiers {
   readonly services: TierServices;
   readonly reader: ObjectReader;
+  readonly keeper: StoreKeeper;
+  readonly #readOnly = new WeakMap<Replica, ReadOnlyReplica>();
   readonly #historyParts: HistoryParts;
   readonly #histories = new WeakMap<Replica, History>();
   readonly #options: LocalTiersOptions;
@@ -32,13 +37,21 @@ export class LocalTiers {
 
   constructor(options: LocalTiersOptions) {
     this.#options = options;
-    this.services = { ...options, pages: new Pages(options.store), transfers: new Slots(tierLimits.transfers), stopped: this.#stopped.signal };
+    this.keeper = new StoreKeeper(options);
+    this.services = {
+      ...options,
+      claim: this.keeper.claim,
+      pages: new Pages(options.store),
+      transfers: new Slots(tierLimits.transfers),
+      stopped: this.#stopped.signal,
+    };
     this.reader = new ObjectReader(options.store, options.settings.cacheBytes, options.clock);
     this.#historyParts = {
       pages: this.services.pages,
       reader: this.reader,
       folderOf: (replica) => this.#folderOf(replica),
       suspect: (replica, part) => this.#replicas.get(replica)?.leader?.suspect(part),
+      follow: (replica) => this.#readOnlyOf(replica)?.follow(),
     };
   }
 
@@ -49,6 +62,7 @@ export class LocalTiers {
   stop(): void {
     this.#timer?.cancel();
     this.#stopped.abort();
+    this.keeper.stop();
   }
 
   /** Undefined unless this broker leads the partition, and it is or was tiered. */
@@ -67,14 +81,26 @@ export class LocalTiers {
     return partitionFolder(found.topic.topicId, found.partition.partition);
   }
 
+  #readOnlyOf(replica: Replica): ReadOnlyReplica | undefined {
+    if (!this.#readOnly.has(replica) && this.#options.view.partitionOf(replica.replicaSetId)?.topic.isReadOnly) {
+      this.#readOnly.set(replica, new ReadOnlyReplica({ services: this.services, replica, folder: this.#folderOf(replica) }));
+    }
+    return this.#readOnly.get(replica);
+  }
+
   #tick(): void {
     const { view, replicas, isDiskLow } = this.#options;
     // After a restart, the view has the settings of an old snapshot until it is ready.
     if (!view.ready) return;
+    this.keeper.tick();
     for (const replica of replicas()) {
       const found = view.partitionOf(replica.replicaSetId);
       if (found === undefined || replica.failure !== undefined) continue;
       const [{ topic }, { partition }] = [found, found.partition];
+      if (topic.isReadOnly) {
+        this.#readOnlyOf(replica)?.tick();
+        continue;
+      }
       if (topic.settings.tiered === undefined && findState(replica, TierState)?.isEmpty !== false) continue;
       const tiered = this.#replicas.get(replica) ?? new TieredReplica({ services: this.services, replica, folder: this.#folderOf(replica) });
       this.#replicas.set(replica, tiered);

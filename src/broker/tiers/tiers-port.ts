@@ -17,6 +17,8 @@ export interface TierStore {
 export interface StoreClaim {
   /** Returns a number that rises whenever another cluster takes the store over. Cheap. @throws QuireError if this broker must not write or delete now */
   generation(): Promise<number>;
+  /** Whether this broker has found the claim in its store. Otherwise it cannot read what others upload, and must keep its segments. */
+  isRightStore(): boolean;
 }
 
 export interface TierSettings {

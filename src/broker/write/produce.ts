@@ -7,7 +7,7 @@ import type { Clock } from "../../base/ports.js";
 import type { Duplicate } from "../../base/queues/job-options.js";
 import { BodyFormat } from "../../base/records/frame.js";
 import { Compression, type RecordBatchHeader } from "../../base/records/record-batch.js";
-import { metadataNotRead } from "../../base/refusals.js";
+import { metadataNotRead, readOnlyTopic } from "../../base/refusals.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
 import { filledBatchBytesOf, isLarge, sizeLimitsOf } from "../../base/topics/size-limits.js";
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
@@ -33,7 +33,7 @@ import { checkBatch, checkOnlyValuesLarge, omitsLargestTimestamp } from "./check
 import type { InflightBytes } from "./inflight-bytes.js";
 
 export interface ProduceOptions extends ConfirmOptions {
-  readonly view: Pick<ClusterView, "featureLevel" | "ready" | "self">;
+  readonly view: Pick<ClusterView, "featureLevel" | "ready" | "self" | "topic">;
   readonly mergers: BatchMergers;
   readonly inflight: InflightBytes;
   readonly clock: Clock;
@@ -261,13 +261,15 @@ function admissionOf(
 /**
  * Refuses a batch unless W replicas, including this one, have free disk space. A batch that cannot be committed would also block the entries after it, such as
  * a `trim` entry that frees space. A broker that is down counts as having space, unless the disk of another replica is full.
+ * Every source of records calls this, so it also refuses those of a read-only topic.
  */
 export function checkRoom(
-  { hasRoom, hasRoomAt, isAlive, partitions }: ProduceOptions,
+  { hasRoom, hasRoomAt, isAlive, partitions, view }: ProduceOptions,
   { topic, partition }: TopicPartition,
   bytes: number,
   { configuration }: Replica,
 ): void {
+  if (view.topic(topic)?.isReadOnly) throw readOnlyTopic(topic);
   const refuseFull = (brokers: readonly NodeId[]): void => {
     const disks = brokers.length === 1 ? `the disk of broker ${brokers[0]} is` : `the disks of brokers ${brokers.join(", ")} are`;
     throw new QuireError(

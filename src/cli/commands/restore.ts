@@ -16,10 +16,16 @@ import { isConfirmed } from "../output/prompt.js";
 const TIME_VALUES = "an age (15m), or a time (2026-01-31T08:00Z; without Z in local time; or @ and ms since 1970)";
 
 export const restoreCommand = command({
-  usage: "restore <destination>",
+  usage: "restore [destination]",
   summary: "Bring a backup into a cluster, with every offset. The same command continues after an interruption",
-  positionals: destinationArgument,
+  positionals: { destination: { type: "string", describe: `${destinationArgument.destination.describe}. Not with --attach` } },
   options: {
+    attach: { type: "boolean", default: false, describe: "Serve the tiered topics in the brokers' tiering.store, in place of a backup. Copies nothing" },
+    "take-over": {
+      type: "boolean",
+      default: false,
+      describe: "With --attach: take the store from a lost cluster. Without it, that cluster's topics are read-only",
+    },
     backup: { type: "string", requiresArg: true, conflicts: "time", describe: "Id of the backup. Default: the newest" },
     time: { type: "string", requiresArg: true, describe: `Restore the records up to this point: ${TIME_VALUES}` },
     topic: { type: "string", array: true, requiresArg: true, describe: "Only these topics, without users, rules and quotas; * matches any text" },
@@ -40,10 +46,16 @@ export const restoreCommand = command({
     ["$0 restore /mnt/backups/quire --dry-run", "show the plan for the newest backup"],
     ["$0 restore /mnt/backups/quire --time 2026-01-31T08:00Z --replicas 1", "everything as it was at that time, into a single broker"],
     ["$0 restore /mnt/backups/quire --topic orders --rename orders=orders-old --no-groups", "one topic, beside the one in use"],
+    ["$0 restore --attach --take-over", "continue the tiered topics of a lost cluster"],
   ],
   async run(args) {
     const timeMs = args.time === undefined ? undefined : parseTime(args.time);
     const choices = parseChoices({ ...args, groups: args.groups && !args["no-groups"], access: args.access && !args["no-access"] });
+    checkSource(args);
+    if (args.destination === undefined) {
+      const { runAttach } = await import("../backup/run-attach.js");
+      return await withQuire(args, (quire: Quire) => runAttach(quire, { ...choices, takesOver: args["take-over"] }, args));
+    }
     // Loaded only here, because `--help` does not need gRPC.
     const [{ Destination }, { pointAt, pointOf }, { planRestore }, { planFacts, planText }, { runRestore }] = await Promise.all([
       import("../../backup/destination.js"),
@@ -52,7 +64,7 @@ export const restoreCommand = command({
       import("../backup/plan-text.js"),
       import("../../backup/run-restore.js"),
     ]);
-    const destination = new Destination(await openStore(args));
+    const destination = new Destination(await openStore({ ...args, destination: args.destination }));
     const point = args.backup === undefined ? await pointAt(destination, timeMs ?? Number.POSITIVE_INFINITY) : pointOf(await destination.manifest(args.backup));
     await withQuire(args, async (quire: Quire) => {
       const plan = await planRestore(quire, destination, point, choices);
@@ -83,6 +95,19 @@ export const restoreCommand = command({
     });
   },
 });
+
+/** @throws QuireError INVALID_FIELD unless the arguments name either a backup or the brokers' store */
+function checkSource(args: Readonly<Record<string, unknown>>): void {
+  const refuse = (message: string): never => {
+    throw new QuireError("INVALID_FIELD", message);
+  };
+  if (args["attach"] === true) {
+    const given = ["destination", "backup", "time", ...Object.keys(storeOptions)].find((name) => args[name] !== undefined);
+    if (given !== undefined)
+      refuse(`--attach uses the newest state in the brokers' tiering.store; leave out ${given === "destination" ? "the " : "--"}${given}`);
+  } else if (args["take-over"] === true) refuse("--take-over needs --attach; add it");
+  else if (args["destination"] === undefined) refuse("the destination is missing; name the folder or bucket of the backup, or use --attach");
+}
 
 /** @throws QuireError INVALID_FIELD */
 function parseTime(text: string): number {

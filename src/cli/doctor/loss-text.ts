@@ -25,6 +25,7 @@ export function lossText(report: LossReport): string {
     ...[
       recordsNote(partitions, affected),
       ...metadataNotes(report),
+      ...storeNotes(report),
       ...clientNotes(report),
       ...kafkaNotes(report),
       ...mqttNotes(report),
@@ -49,6 +50,13 @@ function recordsNote(partitions: readonly PartitionReport[], affected: readonly 
     `Records: in ${plural(affected.length, "partition")}, the lost or damaged replicas were enough to acknowledge records that no survivor has. ` +
     `New records get the offsets of the lost ones. The newest records that are kept may never have been acknowledged.${damage}`
   );
+}
+
+function storeNotes({ fromStore, metadata }: LossReport): string[] {
+  if (fromStore === undefined) return [];
+  const continued = fromStore.length === 0 ? "" : ` Despite the table, the uploaded records of ${listed(fromStore)} return, as soon as the store can be read.`;
+  const forgotten = metadata.loss === "none" ? "" : " If a tiered topic is missing afterwards, quire restore --attach brings back its uploaded records.";
+  return [`Store: objects with lost records stay until their topic is deleted.${continued}${forgotten}`];
 }
 
 function metadataNotes({ metadata: { loss, lastEntryMs }, featureLevel, partitions, forgottenGroups }: LossReport): string[] {

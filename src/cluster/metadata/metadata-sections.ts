@@ -11,6 +11,7 @@ import { MqttMappings } from "./mqtt-mappings.js";
 import { Producers } from "./producers.js";
 import { Queues } from "./queues.js";
 import { ReplicaIds } from "./replica-ids.js";
+import { StoreSection } from "./store-section.js";
 import { Topics } from "./topics.js";
 
 /** Creates all sections of the cluster metadata, in their order in a snapshot. A new kind of metadata needs a file with its section, and a line here. */
@@ -27,6 +28,7 @@ export const createSections = (founding: FoundingRecord) => ({
   balance: new Balance(),
   amqp: new AmqpObjects(),
   mqtt: new MqttMappings(),
+  store: new StoreSection(),
 });
 export type MetadataSections = ReturnType<typeof createSections>;
 

@@ -11,6 +11,7 @@ import type { MetadataSections } from "./metadata-sections.js";
 import { everyReplica, quorumsOf, resized, type StoredMove } from "./partition-move.js";
 import { createPartitions, type PartitionRow, partitionOf, replaceReplica, rowOf, type StoredPartition } from "./partitions.js";
 import type { ReplicaIds } from "./replica-ids.js";
+import type { StagedSeeds } from "./store-section.js";
 
 export interface StoredTopic extends TopicInfo {
   readonly assignments: readonly StoredPartition[];
@@ -24,6 +25,8 @@ export interface CreateTopic {
   readonly spec: TopicSpec;
   /** The brokers of each partition's replicas, starting with the preferred leader. */
   readonly placements: readonly (readonly NodeId[])[];
+  /** Present for a topic that begins from the object store. From feature level 9 on. */
+  readonly attached?: { readonly seeds: StagedSeeds; readonly fields: Pick<TopicInfo, "createdMs" | "version" | "isReadOnly"> };
 }
 
 interface UpdateTopic {
@@ -47,6 +50,8 @@ interface DeleteTopic {
   readonly name: string;
   /** The command is refused if the topic `name` has another id. From feature level 7 on. */
   readonly topicId?: string;
+  /** The command is refused unless the topic is read-only. From feature level 9 on. */
+  readonly ifReadOnly?: true;
 }
 
 interface TopicRow extends Omit<StoredTopic, "assignments" | "partitions"> {
@@ -131,12 +136,14 @@ export class Topics implements MetadataSection {
     }
   }
 
-  #create({ spec, topicId, createdMs, placements }: CreateTopic, { sections, acceptedTimeMs = createdMs }: ApplyContext): Applied<StoredTopic> {
+  #create({ spec, topicId, createdMs, placements, attached }: CreateTopic, { sections, acceptedTimeMs = createdMs }: ApplyContext): Applied<StoredTopic> {
     this.checkCreate(spec, placements, sections);
+    if (attached !== undefined) this.#checkAttach(topicId, attached.seeds, sections);
     const assignments = createPartitions({ first: 0, placements, quorums: spec }, sections.replicaIds);
-    const topic: StoredTopic = { ...spec, topicId, createdMs: acceptedTimeMs, version: 1, partitions: assignments.length, assignments };
+    const topic: StoredTopic = { ...spec, topicId, createdMs: acceptedTimeMs, version: 1, partitions: assignments.length, assignments, ...attached?.fields };
     this.#set(topic);
     sections.mqtt.topicCreated(topic);
+    if (attached !== undefined) sections.store.topicAttached(topic);
     return { result: topic, change: changeOf(topic) };
   }
 
@@ -173,9 +180,10 @@ export class Topics implements MetadataSection {
   }
 
   /** Deletes a topic. Its name can be used again immediately. Its ids are never used again, so replicas that have not been removed from disk yet do no harm. */
-  #delete({ name, topicId }: DeleteTopic, { groups, queues, amqp, mqtt }: MetadataSections): Applied<undefined> {
+  #delete({ name, topicId, ifReadOnly }: DeleteTopic, { groups, queues, amqp, mqtt, store }: MetadataSections): Applied<undefined> {
     const topic = this.#get(name);
     if (topicId !== undefined && topicId !== topic.topicId) throw topicNotFound(name);
+    if (ifReadOnly && !topic.isReadOnly) throw topicExists(topic, topic);
     mqtt.releaseTopic(name);
     this.#topics.delete(name);
     const change = changeOf(topic);
@@ -184,7 +192,14 @@ export class Topics implements MetadataSection {
       this.#moving.delete(id);
     }
     queues.topicDeleted(name);
+    store.topicDeleted(topic);
     return { result: undefined, change: { ...change, ...amqp.topicDeleted(name), groups: groups.releaseDeleted(change.replicaSets) } };
+  }
+
+  /** Two topics with one id would write into one folder. */
+  #checkAttach(topicId: string, seeds: StagedSeeds, { store }: MetadataSections): void {
+    for (const topic of this.#topics.values()) if (topic.topicId === topicId) throw topicExists(topic, topic);
+    store.checkStaged(seeds);
   }
 
   #checkPartitions(before: number, added: number): void {

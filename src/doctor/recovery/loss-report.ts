@@ -46,6 +46,8 @@ export interface LossReport {
   readonly forgottenGroups: readonly string[];
   readonly kafkaOffsetsBeyondEnd: readonly OffsetBeyondEnd[];
   readonly hasQueues: boolean;
+  /** The partitions without a log that continue from the object store. Absent if the cluster is not known to use one. */
+  readonly fromStore?: readonly string[];
   /** Undefined if the cluster has never had transactions. */
   readonly transactions: TransactionsReport | undefined;
 }
@@ -68,6 +70,9 @@ export function lossReport(plan: RecoveryPlan): LossReport {
   const { before, metadataVerdict: verdict, partitions } = plan;
   const { groups, queues } = before.sections;
   const newGroups = partitions.flatMap(({ source }) => source?.facts?.groups ?? []).filter(({ generation }) => generation > groups.newestGeneration);
+  const { claim, seeds } = plan.after.sections.store;
+  const fromStore = partitions.flatMap(({ topic, partition }) => (seeds.get(partition.replicaSetId) === null ? `${topic}/${partition.partition}` : []));
+  const usesStore = claim !== undefined || fromStore.length > 0 || partitions.some(({ source }) => source?.log.localStartOffset !== undefined);
   return {
     code: codeOf(plan.founding),
     clusterId: before.founding.clusterId,
@@ -85,6 +90,7 @@ export function lossReport(plan: RecoveryPlan): LossReport {
     forgottenGroups: [...new Set(newGroups.map(({ name }) => name))].filter((name) => !groups.all.has(name)),
     kafkaOffsetsBeyondEnd: kafkaOffsetsBeyondEnd(partitions),
     hasQueues: queues.groups().length > 0,
+    ...(usesStore && { fromStore }),
     transactions: transactionsReport(partitions),
   };
 }
@@ -97,7 +103,8 @@ function partitionReport(plan: PartitionPlan, isKnownGroup: (name: string) => bo
     partition: partition.partition,
     action,
     sourceNodeId: source?.nodeId,
-    keptFrom: source?.log.startOffset ?? 0,
+    // An adopted partition has another topic id, under which the store has nothing.
+    keptFrom: Math.max(source?.log.startOffset ?? 0, action === "adopted" ? (source?.log.localStartOffset ?? 0) : 0),
     keptTo,
     loss: source === undefined ? "all" : committedOffset > keptTo ? "certain" : isComplete ? "none" : "possible",
     lostTo: Math.max(keptTo, committedOffset),

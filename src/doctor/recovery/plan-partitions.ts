@@ -15,7 +15,7 @@ export interface PartitionPlan extends Verdict {
   /**
    * - `unchanged`: the survivors have a quorum, and their replicas stay as they are.
    * - `forced`: the source becomes the only voter. All other replicas are new, and are filled from it.
-   * - `emptied`: no survivor has a usable log, so the partition begins again without records.
+   * - `emptied`: no survivor has a usable log, so the partition begins again without records, or with those in the object store.
    * - `adopted`: like `forced`, for a replica set that the surviving metadata does not know. It becomes a topic of its own.
    */
   readonly action: "unchanged" | "forced" | "emptied" | "adopted";
@@ -34,8 +34,10 @@ export function planPartition(topic: StoredTopic, stored: StoredPartition, situa
   const { survivors, copiesOf, newReplicaId } = situation;
   const copies = copiesOf(partition.replicaSetId);
   const verdict = judgeCopies(copies, { initial: stored.initial, members: everyReplica(stored).filter(({ nodeId }) => survivors.includes(nodeId)) });
-  const { source } = verdict;
-  const known = { ...verdict, topic: topic.name, copies };
+  // A lost log begins again without entries. The store may have more than that.
+  const isBlank = topic.settings.tiered !== undefined && !verdict.hasQuorum && verdict.source?.log.last.index === 0;
+  const source = isBlank ? undefined : verdict.source;
+  const known = { ...verdict, source, topic: topic.name, copies };
   const isMoving = move !== undefined && move.joining.length + move.leaving.length > 0;
   if (source !== undefined && verdict.hasQuorum && !isMoving && isAsAssigned(source, partition, situation)) return { ...known, action: "unchanged", partition };
   const nodes = partition.replicas.map(({ nodeId }) => nodeId);

@@ -76,6 +76,10 @@ export function planRecovery(given: readonly Survey[], lostGiven: readonly numbe
   };
   const after = new MetadataState(founding);
   after.restore(Buffer.from(JSON.stringify({ ...JSON.parse(before.snapshot().toString()), ...changed })));
+  for (const { action, topic, partition } of partitions) {
+    if (action === "emptied" && after.sections.topics.all.get(topic)?.settings.tiered !== undefined)
+      after.sections.store.seeds.set(partition.replicaSetId, null);
+  }
   // A leader does not change a configuration whose basis is beyond the metadata that it has applied.
   const index = logIndex(Math.max(lastIndex, maxOf(all.map(({ log }) => log?.configuration.basis ?? 0))) + 1);
   const metadataStart = { index, term: term(metadataVerdict.nextTerm), configuration: metadataConfiguration(after, survivors) };

@@ -56,6 +56,7 @@ import * as mqttBackup from "./mqtt-backup-service.js";
 import * as mqtt from "./mqtt-service.js";
 import * as operations from "./operations/operations-service.js";
 import { planMoves } from "./operations/plan-moves.js";
+import * as store from "./operations/store-calls.js";
 import { ProduceStream } from "./produce-stream.js";
 import { getChildren, getFlow } from "./queues/flow-calls.js";
 import { cancelJob, listJobs, resolveDeadLetters } from "./queues/job-admin.js";
@@ -317,5 +318,8 @@ export function addOperationsService(server: Pick<RpcServer, "addService">, edge
     ListMoves: reads(ADMIN_MS, operations.listMoves),
     CancelMoves: writes(ADMIN_MS, operations.cancelMoves),
     ThrottleMoves: writes(ADMIN_MS, operations.throttleMoves),
+    DescribeStore: reads(ADMIN_MS, store.describeStore),
+    TakeOverStore: writes(ADMIN_MS, store.takeOverStore),
+    AttachTopic: writes(ADMIN_MS, store.attachTopic),
   });
 }

@@ -11,6 +11,7 @@ import { type Answers, type ControllerRequest, isRead, type TopicVersion } from 
 import { cancelMoves, movePage, startMoves } from "./moves.js";
 import { setBrokerState } from "./set-broker-state.js";
 import { showsIds } from "./shows-ids.js";
+import { storeOf } from "./store-of.js";
 
 /** The maximum time for the answer of the controller and for the missing changes together. */
 export const CATCH_UP_MS_MAX = 2_000;
@@ -88,6 +89,12 @@ export async function answerAsController(routing: Routing, request: ControllerRe
       return await admin.changeMqtt(request.command);
     case "metadata-index":
       return await admin.newestMetadataIndex();
+    case "describe-store":
+      return await storeOf(routing).describe(request.afterTopicId);
+    case "take-over-store":
+      return await storeOf(routing).takeOver();
+    case "attach-topic":
+      return await storeOf(routing).attach(request);
     case "topic-version":
       if (request.confirmed === true) await routing.queuesAdmin.confirmController();
       return topicVersion(routing, request.name);

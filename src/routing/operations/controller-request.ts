@@ -1,6 +1,8 @@
 /** The requests about moves, the states of brokers, AMQP, MQTT and the versions of groups and topics, which only the controller answers. Between brokers they travel as JSON. */
+
 import type { NodeId } from "../../base/ids.js";
 import type { MappingTable } from "../../base/mqtt/mapping.js";
+import type { AttachRequest, AttachResult, StoreContents } from "../../base/topics/stored-topics.js";
 import type { AmqpCommand, AmqpOutcome } from "../../cluster/amqp-info.js";
 import type { BrokerState, RemovalOptions } from "../../cluster/broker-info.js";
 import type { GroupVersion } from "../../cluster/group-info.js";
@@ -20,7 +22,10 @@ export type ControllerRequest =
   | ({ readonly kind: "cancel-moves" } & MoveSelection)
   | { readonly kind: "throttle-moves"; readonly bytesPerSecond: number }
   | { readonly kind: "group-version"; readonly name: string }
-  /** These five exist from feature level 9 on. */
+  /** These eight exist from feature level 9 on. */
+  | { readonly kind: "describe-store"; readonly afterTopicId: string }
+  | { readonly kind: "take-over-store" }
+  | ({ readonly kind: "attach-topic" } & AttachRequest)
   | { readonly kind: "change-amqp"; readonly command: AmqpCommand }
   | { readonly kind: "amqp-version" }
   | { readonly kind: "change-mqtt"; readonly command: MqttCommand }
@@ -50,6 +55,9 @@ export interface Answers {
   readonly "amqp-version": number;
   readonly "change-mqtt": MappingTable;
   readonly "metadata-index": number;
+  readonly "describe-store": StoreContents;
+  readonly "take-over-store": number;
+  readonly "attach-topic": AttachResult;
   /** Null if the topic does not exist. */
   readonly "topic-version": TopicVersion | null;
 }
@@ -63,6 +71,7 @@ const READS: readonly ControllerRequest["kind"][] = [
   "topic-version",
   "amqp-version",
   "metadata-index",
+  "describe-store",
 ];
 
 export const isRead = ({ kind }: ControllerRequest): boolean => READS.includes(kind);

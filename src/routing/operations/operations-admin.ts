@@ -1,3 +1,4 @@
+import type { StoreAdmin } from "../../base/topics/stored-topics.js";
 import type { BalanceAdmin } from "../../cluster/balance-info.js";
 import type { BrokersAdmin } from "../../cluster/broker-info.js";
 import type { GroupVersionAdmin } from "../../cluster/group-info.js";
@@ -5,4 +6,4 @@ import type { MovesAdmin } from "../../cluster/move-info.js";
 import type { MqttAdmin } from "../../cluster/mqtt-info.js";
 
 /** The parts of the controller that answer a `ControllerRequest`. */
-export type OperationsAdmin = MovesAdmin & BrokersAdmin & BalanceAdmin & GroupVersionAdmin & MqttAdmin;
+export type OperationsAdmin = MovesAdmin & BrokersAdmin & BalanceAdmin & GroupVersionAdmin & MqttAdmin & { readonly store?: StoreAdmin | undefined };

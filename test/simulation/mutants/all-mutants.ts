@@ -1,4 +1,5 @@
 import { amqpMutants } from "./amqp-mutants.js";
+import { attachMutants } from "./attach-mutants.js";
 import { batchMutants } from "./batch-mutants.js";
 import { brokerMutants } from "./broker-mutants.js";
 import { clientMutants } from "./client-mutants.js";
@@ -51,6 +52,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...transactionMutants,
   ...halfMessageMutants,
   ...operationMutants,
+  ...attachMutants,
   ...compactionMutants,
   ...amqpMutants,
   ...mqttMutants,

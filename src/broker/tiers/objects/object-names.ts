@@ -20,6 +20,9 @@ export interface ObjectName extends WriteId {
 const NAME = /^(\d{16})-(\d{16})_([\w-]+)_(\d+)-(\d+)-(\d+)\.(log|page|page-copy|manifest)$/;
 const padded = (index: number): string => String(index).padStart(16, "0");
 
+/** Has an object for each topic that is being deleted, named by its id. */
+export const DELETED_FOLDER = "deleted";
+
 export const topicFolder = (topicId: string): string => `topics/${topicId}`;
 export const partitionFolder = (topicId: string, partition: number): string => `${topicFolder(topicId)}/${partition}`;
 

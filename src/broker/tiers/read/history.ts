@@ -17,6 +17,8 @@ export interface HistoryParts {
   /** @throws QuireError if the partition is unknown */
   readonly folderOf: (replica: Replica) => string;
   readonly suspect: (replica: Replica, part: StoredPart) => void;
+  /** Lets a read-only topic learn what the owner of the store has deleted. */
+  readonly follow?: (replica: Replica) => Promise<void> | undefined;
 }
 
 type Found = Awaited<ReturnType<History["findTimestamp"]>>;
@@ -111,6 +113,7 @@ export class TieredHistory implements History {
         if (!(thrown instanceof DamagedPart)) throw thrown;
         // A deposed leader does not know what its successor has deleted.
         await this.#replica.readIndex();
+        await this.#parts.follow?.(this.#replica);
         if (storedParts(this.#replica)[0] !== oldest) continue;
         this.#parts.suspect(this.#replica, thrown.part);
         throw thrown;

@@ -24,6 +24,9 @@ export interface StoredPart {
   readonly outlineBytes: number;
 }
 
+/** Returns the generation in the name of a part. */
+export const generationOf = (name: string): number => Number(/_(\d+)-\d+-\d+\./.exec(name)?.[1] ?? 0);
+
 /** Returns what a page of these parts covers. */
 export function spanOf(parts: readonly StoredPart[]): Omit<StoredPart, "name" | "crc32"> {
   const [{ level, first, startOffset }, { last, endOffset }] = [parts[0], parts.at(-1)] as [StoredPart, StoredPart];

@@ -5,7 +5,7 @@ import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
 import { checkVersion } from "../../formats/job-index.js";
 import type { ModuleState, ModuleStates, PartitionModule } from "../../partition/partition-module.js";
 import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
-import type { StoredPart } from "./stored-part.js";
+import { generationOf, type StoredPart } from "./stored-part.js";
 
 /** An entry of kind `tierSteps` is a version byte and a list of these as JSON. A step with another `version` than the state has no effect. */
 export type TierStep =
@@ -36,6 +36,10 @@ export class TierState implements ModuleState {
   published: Published | undefined = undefined;
   /** The parts that were found damaged. Each replica that has their entries uploads them again. */
   damaged: readonly StoredPart[] = [];
+  /** By generation of the store's claim, the last log index that the parts of this log have reached. Objects beyond it belong to a lost log. */
+  lineage: Readonly<Record<number, number>> = {};
+  /** The entries through this log index came from the store. Their producer ids may have been given out again. */
+  attachedThrough = 0;
   /** Through this entry and before this offset, only the objects know which transactions were aborted. */
   forgottenAborts: { readonly index: number; readonly offset: number } | undefined = undefined;
   readonly #states: ModuleStates | undefined;
@@ -84,6 +88,10 @@ export class TierState implements ModuleState {
     else {
       this.parts = this.parts.toSpliced(step.at, step.count, ...step.parts);
       this.version += 1;
+      for (const { name, last } of step.parts) {
+        const generation = generationOf(name);
+        if (last > (this.lineage[generation] ?? 0)) this.lineage = { ...this.lineage, [generation]: last };
+      }
     }
     // Dropped parts and opened pages are deleted, so no check would ever find them intact.
     const { first = Number.POSITIVE_INFINITY, level = 0 } = this.parts[0] ?? {};

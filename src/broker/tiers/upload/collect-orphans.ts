@@ -7,10 +7,12 @@ import type { TermWriter } from "./term-writer.js";
  */
 export async function collectOrphans(writer: TermWriter, before: WriteId): Promise<number> {
   const { folder, services } = writer;
-  const { parts, published } = writer.state;
+  const { parts, published, lineage } = writer.state;
   const isOrphan = async (name: string): Promise<boolean> => {
     const named = parseName(name);
     if (named === undefined || compareWrites(named, before) >= 0) return false;
+    // After a recovery or an attachment, such an object may be the last copy of its records.
+    if (named.generation < before.generation && named.last > (lineage[named.generation] ?? 0)) return false;
     if (named.kind === "manifest") return name !== published?.name;
     const path = await services.pages.pathTo(folder, parts, ({ first, last }) => first <= named.first && named.first <= last);
     return !path.flatMap(copiesOf).includes(name);

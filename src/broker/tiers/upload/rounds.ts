@@ -175,7 +175,7 @@ export class Rounds {
     const { state, machine, replica, services } = this.#writer;
     const { version, parts, published: former } = state;
     const [{ logStartOffset }, publishedMs, aborted] = [replica, services.time.now().latestMs, sectionOf(machine.find(AbortedOffsets))];
-    const content = encodeManifest({ version: 1, topic, partition, publishedMs, end, logStartOffset, parts, chunks, aborted });
+    const content = encodeManifest({ version: 1, topic, partition, publishedMs, end, logStartOffset, parts, lineage: state.lineage, chunks, aborted });
     const name = await this.#writer.put({ kind: "manifest", first: parts[0]?.first ?? end.index, last: end.index }, content);
     await this.#writer.commit({ kind: "published", name, version, logStartOffset, topicVersion: topic.version });
     if (former !== undefined && this.#garbage.length < GARBAGE_MAX) this.#garbage.unshift(former.name);

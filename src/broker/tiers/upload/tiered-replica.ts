@@ -38,7 +38,8 @@ export class TieredReplica {
     const damaged = findState(replica, TierState)?.damaged.filter(({ last }) => last > replica.log.logStart.index) ?? [];
     if (damaged.length > 0) void this.#repairs.run(() => this.#repair(damaged));
     const checked = this.#leader === undefined || isDiskLow ? expired : this.#leader.checkedThrough;
-    replica.offloading?.offload(logIndex(Math.min(expired, checked, ...damaged.map(({ first }) => first - 1))));
+    if (expired === 0 || this.#tiered.services.claim.isRightStore())
+      replica.offloading?.offload(logIndex(Math.min(expired, checked, ...damaged.map(({ first }) => first - 1))));
   }
 
   #expiredThrough({ settings }: TopicInfo, isDiskLow: boolean): number {

@@ -181,6 +181,9 @@ const OperationsService = {
   ListMoves: { needs: ({ topic }) => [toListMoves(topic)] },
   CancelMoves: { ...altersCluster, change: whole },
   ThrottleMoves: { ...altersCluster, change: whole },
+  DescribeStore: altersCluster,
+  TakeOverStore: { ...altersCluster, change: whole },
+  AttachTopic: { ...altersCluster, change: whole },
 } satisfies ServiceRows<services.OperationsService>;
 
 const BackupService = {
@@ -312,7 +315,7 @@ const OperationsPeerService = {
 function toOperate(request: ControllerRequest): Permission[] {
   // The asking broker only compares the version with its cluster view. The caller never sees it.
   if (request.kind === "group-version" || request.kind === "topic-version" || request.kind === "issued-ids") return [];
-  if (request.kind === "check-removal") return [onCluster("alter")];
+  if (request.kind === "check-removal" || request.kind === "describe-store") return [onCluster("alter")];
   return [request.kind === "list-moves" ? toListMoves(request.topic) : onCluster(isRead(request) ? "describe" : "alter")];
 }
 

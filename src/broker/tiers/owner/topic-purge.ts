@@ -1,0 +1,63 @@
+import { QuireError } from "../../../base/errors.js";
+import { DELETED_FOLDER, manifestFolder, parseName, topicFolder } from "../objects/object-names.js";
+import type { StoreClaim } from "../tiers-port.js";
+import type { OwnerServices } from "./claims.js";
+
+const DELETIONS_AT_ONCE = 16;
+/** A broker that is cut off may still upload. While one is, a topic is forgotten only after this many searches in a row have found nothing. */
+const EMPTY_SEARCHES_MAX = 24;
+const MARK = Buffer.from("This topic was deleted.\n");
+
+/** Deletes the objects of deleted topics. The metadata names a topic until a later search finds nothing, so the next controller repeats the work. */
+export class TopicPurge {
+  readonly #services: OwnerServices;
+  readonly #claim: StoreClaim;
+  readonly #leads: () => boolean;
+  readonly #searches = new Map<string, { readonly nextMs: number; readonly empty: number }>();
+
+  constructor(services: OwnerServices, claim: StoreClaim, leads: () => boolean) {
+    this.#services = services;
+    this.#claim = claim;
+    this.#leads = leads;
+  }
+
+  async run(): Promise<void> {
+    const { metadata, store, clock, settings, view, logger } = this.#services;
+    const { deleted } = metadata.notes();
+    for (const topicId of this.#searches.keys()) if (!deleted.has(topicId)) this.#searches.delete(topicId);
+    for (const topicId of [...deleted]) {
+      const [former, folder, mark] = [this.#searches.get(topicId), topicFolder(topicId), `${DELETED_FOLDER}/${topicId}`];
+      if (clock.monotonicMs() < (former?.nextMs ?? 0) || !(await this.#mayDelete(topicId))) continue;
+      // If the cluster is lost now, the mark keeps its successor from attaching half a topic.
+      if (former === undefined) await store.put(mark, MARK);
+      const objects = (await this.#empty(topicId, manifestFolder(folder))) + (await this.#empty(topicId, folder));
+      if (!(await this.#mayDelete(topicId))) continue;
+      if (objects > 0) logger.info({ topicId, objects }, "deleted the objects of a deleted topic");
+      const empty = former === undefined || objects > 0 ? 0 : former.empty + 1;
+      this.#searches.set(topicId, { nextMs: clock.monotonicMs() + settings.collectAfterMs, empty });
+      if (empty < (view.brokers().every(({ nodeId }) => view.isAlive(nodeId)) ? 1 : EMPTY_SEARCHES_MAX)) continue;
+      await store.delete(mark);
+      await metadata.change({ purged: [topicId] });
+    }
+  }
+
+  async #mayDelete(topicId: string): Promise<boolean> {
+    if (this.#leads()) await this.#claim.generation();
+    return this.#leads() && this.#services.metadata.notes().deleted.has(topicId);
+  }
+
+  /** Leaves the files that no broker has written. Returns the number of the others. */
+  async #empty(topicId: string, folder: string): Promise<number> {
+    const { store } = this.#services;
+    let count = 0;
+    for await (const files of store.pages(folder)) {
+      const own = files.filter(({ key }) => parseName(key.slice(key.lastIndexOf("/") + 1)) !== undefined);
+      count += own.length;
+      while (own.length > 0) {
+        if (!(await this.#mayDelete(topicId))) throw new QuireError("CANCELLED", "this broker no longer deletes the topic");
+        await Promise.all(own.splice(0, DELETIONS_AT_ONCE).map(({ key }) => store.delete(key)));
+      }
+    }
+    return count;
+  }
+}

@@ -1,0 +1,38 @@
+import { pause } from "../../base/waiting.js";
+import type { Init } from "../../wire/messages/messages.js";
+import type { AttachTopicRequest, AttachTopicResponse, DescribeStoreResponse } from "../../wire/messages/operations-messages.js";
+import type { UnaryMethod } from "../../wire/method.js";
+import { operationsService } from "../../wire/services.js";
+import { type BackupClient, LeaderCalls } from "./leader-calls.js";
+
+/** The calls for `quire restore --attach`. All can be repeated. @internal */
+export class StoreCalls {
+  readonly #client: BackupClient;
+
+  constructor(client: BackupClient) {
+    this.#client = client;
+  }
+
+  async describe(afterTopicId = ""): Promise<DescribeStoreResponse> {
+    const page = await this.#call(operationsService.DescribeStore, { afterTopicId });
+    if (!page.hasMore) return page;
+    const rest = await this.describe(page.topics.at(-1)?.topicId);
+    return { ...rest, topics: [...page.topics, ...rest.topics] };
+  }
+
+  /** Resolves when the former owner has stopped writing. */
+  async takeOver(): Promise<void> {
+    const { waitMs } = await this.#call(operationsService.TakeOverStore, {});
+    const { ports, closing } = this.#client;
+    await pause(ports.clock, waitMs, closing);
+  }
+
+  attach(request: Init<AttachTopicRequest>): Promise<AttachTopicResponse> {
+    return this.#call(operationsService.AttachTopic, request);
+  }
+
+  #call<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
+    const { metadata, options } = this.#client;
+    return new LeaderCalls(this.#client).repeat(() => metadata.calls.call(method, request, { timeoutMs: options.adminTimeoutMs }));
+  }
+}
