@@ -1,5 +1,6 @@
+import { until } from "../../support/until.js";
 import type { Outgoing } from "../driver.js";
-import { bodiesOf, LONG_SECONDS, outcomeOf, type Scenario } from "./scenario.js";
+import { outcomeOf, type Scenario } from "./scenario.js";
 
 const MESSAGES: readonly Outgoing[] = [
   { body: "a", tag: "A", properties: { n: "1", city: "Oslo", ok: "true" } },
@@ -18,13 +19,16 @@ const filters = (sql: boolean, expected: Readonly<Record<string, string | number
     for (const message of MESSAGES) await producer.send(message);
     const select = async (filter: string, index: number): Promise<string> => {
       const consumer = await driver.simple({ ...target, group: `${target.group}_${index}`, filter, sql });
-      const bodies: string[] = [];
-      // The first receive may spend its time on creating the group.
-      for (let polls = 1; ; polls++) {
-        const batch = await consumer.receive(LONG_SECONDS);
-        if (batch.length === 0 && polls > 1) return bodies.sort().join("");
-        bodies.push(...bodiesOf(batch));
-      }
+      const wanted = expected[filter];
+      const bodies = new Set<string>();
+      // An empty answer alone proves nothing, because a broker also gives it while a leader changes.
+      await until(async () => {
+        const batch = await consumer.receive(10);
+        for (const { body } of batch) bodies.add(body);
+        await Promise.all(batch.map(consumer.ack));
+        return batch.length === 0 && (typeof wanted !== "string" || bodies.size >= wanted.length);
+      }, `${filter} selects ${wanted}`);
+      return [...bodies].sort().join("");
     };
     const results = Object.keys(expected).map(async (filter, index) => {
       const selected = select(filter, index);
