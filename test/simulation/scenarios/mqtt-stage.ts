@@ -4,10 +4,11 @@ import { MQTT_TOPIC } from "../../../src/base/topics/coordinator-topic.js";
 import { coordinatorOf } from "../../../src/routing/mqtt/seat-notes.js";
 import { RawClient } from "../../support/mqtt/raw-client.js";
 import { MessageLedger } from "../checkers/mqtt/message-ledger.js";
-import { leftovers, stateComparer } from "../run/mqtt/broker-states.js";
+import { leftovers, mqttStateOf } from "../run/mqtt/broker-states.js";
 import { ALL_NAMES, Device, type DevicePlan } from "../run/mqtt/device.js";
 import { prepareMqtt } from "../run/mqtt/prepare-mqtt.js";
 import type { SimBroker } from "../run/sim-broker.js";
+import { stateComparer } from "../run/state-comparer.js";
 import { atEveryStep, type EveryStepOptions, runWithFault, type StepFault, type StepRun } from "./every-step.js";
 import { MINUTE_MS, numbers, SECOND_MS } from "./scenario.js";
 
@@ -102,7 +103,7 @@ export class MqttStage {
     await scenario.sleep(scenario.brokers.every(({ isRunning }) => isRunning) ? 3 * SECOND_MS : SECOND_MS / 2);
     await scenario.until(() => leftovers(scenario.brokers).length === 0);
     assert.deepEqual(this.ledger.missing(), []);
-    stateComparer(scenario.brokers, this.ledger.complain)();
+    stateComparer(scenario.brokers, mqttStateOf, (text) => this.ledger.complain("all replicas have the same sessions and retained messages", text))();
   }
 }
 

@@ -51,6 +51,7 @@ export const receiveMessage: ReceiveHandler = async (edge, request, call) => {
   call.whenWithdrawn(needed, (refusal) => ended.abort(refusal));
   await call.require(needed);
   const receipts = receiptTermsOf(edge, group, request, call);
+  if (receipts.attempt !== undefined) consumers.renewer.repeated(receipts.attempt);
   const leases = await takeInTurn(edge, group, { ...terms, receipts, waitMs: waitMsLeft() }, { ...call, signal: ended.signal });
   const places = leases.map(({ partition, leaseId, offsets }) => ({ topic, group: group.id, partition, leaseId, offsets }));
   const undelivered = (): void => {
@@ -66,7 +67,7 @@ export const receiveMessage: ReceiveHandler = async (edge, request, call) => {
 
   const origin = { topic: request.messageQueue?.topic as Resource, topicId, group: group.id, isPushed, invisibleDuration: protoTimeOf(terms.leaseMs) };
   const messages = leases.flatMap((lease) => messagesOf(lease, origin));
-  if (isPushed) for (const place of places) consumers.renewer.hold(place, { worker: receipts.worker, address: call.caller.address });
+  if (isPushed) for (const place of places) consumers.renewer.hold(place, receipts, call.caller.address);
   call.charge({ recordsOutPerSecond: messages.length, bytesOutPerSecond: leases.reduce((sum, { records }) => sum + records.length, 0) });
   return { responses: [{ status: OK }, ...messages, { deliveryTimestamp: protoTimeOf(routing.clock.wallMs()) }], undelivered };
 };

@@ -2,6 +2,7 @@ import { InFlightMap } from "../../../base/algorithms/in-flight-map.js";
 import { QuireError } from "../../../base/errors.js";
 import { onAbort } from "../../../base/on-abort.js";
 import type { Timer } from "../../../base/ports.js";
+import type { Attempt, ReceiptTerms } from "../../../broker/queues/queues-port.js";
 import type { Routing } from "../../../routing/routing.js";
 import { consumeLimits } from "./consume-limits.js";
 import type { ReceiptHandle } from "./receipt-handle.js";
@@ -30,6 +31,7 @@ interface Held {
   readonly lease: DeliveredLease;
   readonly unsettled: Set<number>;
   readonly worker: string;
+  readonly attempt: Attempt | undefined;
   readonly connection: Connection;
   readonly sinceMs: number;
   renewedMs: number;
@@ -47,6 +49,7 @@ export class Renewer {
   readonly #parts: RenewerParts;
   readonly #receipts: ReceiptSender;
   readonly #held = new InFlightMap<string, Held>();
+  readonly #byAttempt = new InFlightMap<string, readonly Held[]>();
   readonly #connections = new Map<string, Connection>();
   #timer: Timer | undefined;
 
@@ -63,20 +66,14 @@ export class Renewer {
     throw new QuireError("THROTTLED", `push consumers hold ${limit} unacknowledged deliveries of this broker; finish some first`, { details: { limit } });
   }
 
-  hold(lease: DeliveredLease, { worker, address }: { readonly worker: string; readonly address: string }): void {
+  hold(lease: DeliveredLease, { worker, attempt }: ReceiptTerms, address: string): void {
     const { routing, stopped } = this.#parts;
     if (stopped.aborted) return;
     const sinceMs = routing.clock.monotonicMs();
     const renewMs = sinceMs + consumeLimits.renewAfterMs;
-    this.#held.set(keyOf(lease), {
-      lease,
-      unsettled: new Set(lease.offsets),
-      worker,
-      connection: this.#connectionOf(address),
-      sinceMs,
-      renewedMs: sinceMs,
-      renewMs,
-    });
+    const held = { lease, unsettled: new Set(lease.offsets), worker, attempt, connection: this.#connectionOf(address), sinceMs, renewedMs: sinceMs, renewMs };
+    this.#held.set(keyOf(lease), held);
+    if (attempt !== undefined) this.#byAttempt.set(attempt.id, [...(this.#byAttempt.get(attempt.id) ?? []), held]);
     this.#timer ??= routing.clock.every(TICK_MS, () => void this.#tick());
   }
 
@@ -85,7 +82,18 @@ export class Renewer {
     const key = keyOf(lease);
     const unsettled = this.#held.get(key)?.unsettled;
     for (const offset of offsets) unsettled?.delete(offset);
-    if (unsettled?.size === 0) this.#held.delete(key);
+    if (unsettled?.size === 0) this.#drop(key);
+  }
+
+  /** Stops renewing the messages of a lost answer. Their leader releases them too, unless the repetition fails to reach it. */
+  repeated({ id, sentAt }: Attempt): void {
+    for (const { lease, attempt } of this.#byAttempt.get(id) ?? []) if (attempt !== undefined && attempt.sentAt <= sentAt) this.#drop(keyOf(lease));
+  }
+
+  #drop(key: string): void {
+    const attempt = this.#held.get(key)?.attempt;
+    if (attempt !== undefined) this.#byAttempt.delete(attempt.id);
+    this.#held.delete(key);
   }
 
   #connectionOf(address: string): Connection {
@@ -121,7 +129,7 @@ export class Renewer {
     const setDeadline = (delayMs: number) => this.#receipts.send({ ...lease, offsets: [...unsettled], outcome: "deadline", delayMs });
     const isClosed = nowMs >= (connection.closedMs ?? Number.POSITIVE_INFINITY) + RECONNECT_MS;
     if (isClosed || nowMs >= Math.min(sinceMs + consumeLimits.heldMsMax, held.renewedMs + 2 * consumeLimits.renewedMs)) {
-      this.#held.delete(keyOf(lease));
+      this.#drop(keyOf(lease));
       if (isClosed && !isLive) await setDeadline(0);
       return;
     }

@@ -18,6 +18,20 @@ it("heartbeats keep the messages of a push consumer that has lost its stream", (
     }
   }));
 
+it("a lost answer is not renewed after a repetition that has missed the leader", () =>
+  onStage(async ({ scenario, topic, consumer }) => {
+    await topic.send(1);
+    const other = scenario.brokers.find((broker) => broker !== scenario.leader) ?? assert.fail();
+    const pushed = consumer(other.nodeId);
+    await pushed.connect();
+    await pushed.receive({ ...PUSHED, attemptId: "x" });
+    scenario.network.faults.isolate(other.machine.name, ["b1", "b2", "b3"]);
+    await scenario.sleep(3_000);
+    assert.deepEqual(await pushed.receive({ ...PUSHED, attemptId: "x" }), []);
+    scenario.network.faults.heal();
+    assert.deepEqual(textsOf(await pushed.receive({ ...PUSHED, waitMs: 40_000 })), ["1#2"]);
+  }));
+
 describe("a push consumer", () => {
   it("keeps its messages while its stream to another broker lives, and loses them soon after its end", () =>
     onStage(async ({ topic, queue, consumer }) => {
