@@ -58,6 +58,8 @@ export class Compactor {
   readonly #options: CompactorOptions;
   /** The monotonic time before which a partition gets no pass. */
   readonly #waitingUntilMs = new WeakMap<Replica, number>();
+  /** Until then, no pass may need the object store. One timeout for each tiered partition would keep the others from their turns. */
+  #storeRetryMs = Number.NEGATIVE_INFINITY;
   #isRunning = false;
   #isStopped = false;
 
@@ -95,6 +97,7 @@ export class Compactor {
     if (found === undefined || compaction === undefined || !(partition instanceof PartitionState)) return undefined;
     const now = time.now();
     if (now.earliestMs === 0 || clock.monotonicMs() < (this.#waitingUntilMs.get(replica) ?? Number.NEGATIVE_INFINITY)) return undefined;
+    if (clock.monotonicMs() < this.#storeRetryMs && historyOf(replica).logStart.index < replica.log.logStart.index) return undefined;
     const { name, settings } = found.topic;
     const plan = planPass({ replica, partition, settings: { ...compaction, segmentAgeMs: settings.segmentAgeMs }, now, checkMs });
     return plan && { replica, term, partition, at: { topic: name, partition: found.partition.partition }, settings, plan };
@@ -188,6 +191,7 @@ export class Compactor {
     const { reason, message: why } = toQuireError(thrown);
     const isLasting = ["UNSUPPORTED", "LOG_CORRUPT", "STORE_DAMAGED", "CORRUPT_BATCH", "RECORD_TOO_LARGE", "DISK_FULL"].includes(reason);
     metrics.counter("quire_compaction_passes_total", { outcome: isLasting ? "failed" : "interrupted" }).add();
+    if (reason === "STORE_UNAVAILABLE") this.#storeRetryMs = clock.monotonicMs() + CHECKS_AFTER_FAILURE * checkMs;
     if (isLasting) this.#waitingUntilMs.set(replica, clock.monotonicMs() + CHECKS_AFTER_FAILURE * checkMs);
     logger[isLasting ? "warn" : "debug"]({ ...at, reason, why }, "could not compact a partition; trying again later");
   }

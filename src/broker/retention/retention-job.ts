@@ -10,6 +10,7 @@ import { retainedParts } from "../compaction/retained-parts.js";
 import { findState } from "../partition/partition-state.js";
 import { QueueState } from "../queues/state/queue-state.js";
 import { readableOffset } from "../readable-range.js";
+import { storedParts } from "../tiers/state/needs.js";
 import { expiredThrough, type Retention } from "./retention.js";
 
 const EMPTY_LOG_BYTES_MAX = 64 * KIB;
@@ -39,6 +40,7 @@ export interface RetentionJobOptions {
 export class RetentionJob {
   readonly #options: RetentionJobOptions;
   readonly #timer: Timer;
+  readonly #expiring = new Set<Replica>();
   #isRunning = false;
   readonly #runIfIdle = (): void => {
     if (!this.#isRunning) void this.run();
@@ -53,7 +55,7 @@ export class RetentionJob {
   }
 
   async run(): Promise<void> {
-    const { replicas, view, isMetadataCurrent, completeSegment, clock, time, logger } = this.#options;
+    const { replicas, view, isMetadataCurrent, clock, time } = this.#options;
     const beganMs = time.now().earliestMs;
     let segmentAgeMs = Number.POSITIVE_INFINITY;
     this.#isRunning = true;
@@ -69,12 +71,11 @@ export class RetentionJob {
         const at = { topic: found.topic.name, partition: found.partition.partition };
         if (hasRecordsInHead(replica)) segmentAgeMs = Math.min(segmentAgeMs, found.topic.settings.segmentAgeMs || Number.POSITIVE_INFINITY);
         const segments = isMetadataCurrent() ? expiredSegments(replica, found.topic.settings, now) : [];
-        try {
-          if (segments.length > 0) await this.#expire(replica, at, segments);
-          if (isHeadOverdue(replica, found.topic.settings, now)) await completeSegment(at);
-        } catch (error) {
-          logger.debug({ ...at, why: toQuireError(error).message }, "could not delete expired records; trying again later");
-        }
+        const isOverdue = (): boolean => isHeadOverdue(replica, found.topic.settings, now);
+        if (this.#expiring.has(replica) || (segments.length === 0 && !isOverdue())) continue;
+        const expiry = this.#expire(replica, at, segments, isOverdue);
+        // Carrying records may wait for the object store, which must not keep the other partitions from freeing the disk.
+        if (storedParts(replica).length === 0) await expiry;
       }
       // The age of a segment counts from its completion, so the clock of a test cluster must not leap far beyond that.
       clock.calendar?.wakeAt(beganMs + segmentAgeMs, this.#runIfIdle);
@@ -87,10 +88,19 @@ export class RetentionJob {
     this.#timer.cancel();
   }
 
-  async #expire(replica: Replica, at: TopicPartition, segments: readonly SegmentInfo[]): Promise<void> {
+  async #expire(replica: Replica, at: TopicPartition, segments: readonly SegmentInfo[], isOverdue: () => boolean): Promise<void> {
+    const { expire, completeSegment, logger } = this.#options;
     const before = replica.logStartOffset;
-    const start = await this.#options.expire(at, segments);
-    if (start > before) this.#options.logger.info({ ...at, logStartOffset: start }, "deleted expired records");
+    this.#expiring.add(replica);
+    try {
+      const start = segments.length > 0 ? await expire(at, segments) : before;
+      if (start > before) logger.info({ ...at, logStartOffset: start }, "deleted expired records");
+      if (isOverdue()) await completeSegment(at);
+    } catch (error) {
+      logger.debug({ ...at, why: toQuireError(error).message }, "could not delete expired records; trying again later");
+    } finally {
+      this.#expiring.delete(replica);
+    }
   }
 }
 

@@ -7,6 +7,7 @@ import { MqttHeader, messageOfRecord } from "../../../base/mqtt/message-record.j
 import { BodyFormat, type Frame, hasPlainBody, isCompressed } from "../../../base/records/frame.js";
 import type { Cursor } from "../../read/cursor.js";
 import { earliestOffset, readableOffset } from "../../readable-range.js";
+import { storedParts } from "../../tiers/state/needs.js";
 import { type Copy, copyOfMessage, messageOfValue } from "./retained-entry.js";
 import { retainedLimits } from "./retained-limits.js";
 import type { RetainedStore } from "./retained-store.js";
@@ -60,11 +61,22 @@ export class Indexer {
   async reach(end: number = readableOffset(this.#store.replica)): Promise<void> {
     while (this.position < end) {
       if (end > readableOffset(this.#store.replica)) throw this.#store.notReady(`offset ${end} is not readable yet`);
-      this.#step ??= this.#scan().finally(() => {
-        this.#step = undefined;
-      });
-      await this.#step;
+      await this.step();
     }
+  }
+
+  /** Whether the next leader would scan uploaded records again. All new subscriptions could then wait for the object store. */
+  get needsCheckpoint(): boolean {
+    const { state, replica } = this.#store;
+    return state.progress.indexedTo < Math.min(this.#scannedTo, storedParts(replica).at(-1)?.endOffset ?? 0) && this.position <= readableOffset(replica);
+  }
+
+  /** Scans the next records, if any, and stores the progress if that is due. */
+  step(): Promise<void> {
+    this.#step ??= this.#scan().finally(() => {
+      this.#step = undefined;
+    });
+    return this.#step;
   }
 
   async #scan(): Promise<void> {
@@ -85,7 +97,7 @@ export class Indexer {
         bytes = 0;
       }
     }
-    if (found.length > 0 || this.#unsavedBytes >= checkpointBytes) await this.#save(found, this.#cursor.position);
+    if (found.length > 0 || this.#unsavedBytes >= checkpointBytes || this.needsCheckpoint) await this.#save(found, this.#cursor.position);
     this.#store.check();
     this.#scannedTo = this.#cursor.position;
   }

@@ -182,6 +182,7 @@ export class Dispatcher implements GroupObserver {
     if (this.filter.update()) this.#queue = undefined;
     if (this.limits?.update() === true) this.#queue = undefined;
     if (this.tenants.update(this.#loader, this.#unfit)) this.#queue = undefined;
+    if (this.#loader.outage.update()) this.#queue = undefined;
     this.filter.advance();
     this.#events.appended();
     // Lanes are built only when every lease is applied, because the held keys follow from the replicated state.
@@ -192,7 +193,8 @@ export class Dispatcher implements GroupObserver {
     const nowMs = services.nowMs();
     const loaded = this.#loader.take("ahead");
     const isHeldUp = this.#unfit.isFull || this.state.isFull;
-    const next = isHeldUp ? (lanes.admitDue(nowMs, DROPPED_MAX) ? "done" : "again") : finder.advance(nowMs, loaded);
+    let next = isHeldUp ? (lanes.admitDue(nowMs, DROPPED_MAX) ? "done" : "again") : finder.advance(nowMs, loaded);
+    if (typeof next === "number" && this.#loader.outage.leavesOut(next)) next = finder.passStored();
     this.limits?.advance(nowMs, next);
     this.#keyReader.advance(lanes);
     this.tenants.gate?.advance();

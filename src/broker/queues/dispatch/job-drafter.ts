@@ -42,6 +42,7 @@ export class JobDrafter {
     if (inFlow !== undefined && inFlow.unmet > 0) return "dropped";
     const batch = this.#loader.find(offset);
     if (batch === undefined) {
+      if (this.#loader.outage.leavesOut(offset)) return "dropped";
       this.#loader.load(offset, "next", lanes);
       return "unread";
     }

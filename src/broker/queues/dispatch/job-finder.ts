@@ -119,6 +119,12 @@ export class JobFinder {
     return "again";
   }
 
+  /** Leaves out the records without marks that only the object store has, from the one that `advance` has asked for. */
+  passStored(): Advance {
+    this.#plainNext = this.#partition.batches.storedUntil(this.#plainNext);
+    return "again";
+  }
+
   /** Called every second. */
   tick(nowMs: number): void {
     this.unmarkedExpiries = this.unmarkedExpiries.filter(({ from, to }) => this.#group.nextUnfinished(from) < to);

@@ -5,15 +5,17 @@ import type { GroupState } from "../state/group-state.js";
 import { DueReader } from "./due-reader.js";
 import { Excerpts } from "./excerpts.js";
 import type { JobLanes } from "./job-lanes.js";
+import { StoreOutage } from "./store-outage.js";
 
 const READ_RETRY_MS = 500;
 
 /** The purpose of a read: the group's filter, the look-ahead, the next job, the limits of an AMQP queue, or the tenant of a job. */
 type Purpose = "filter" | "ahead" | "next" | "limits" | "tenants";
 
-/** Provides the records for one dispatcher. It has at most one read in flight for each purpose, and calls `wake` after each. */
+/** Provides the records for one dispatcher. It waits for at most one read for each purpose, and calls `wake` after each. */
 export class JobLoader {
   readonly excerpts: Excerpts;
+  readonly outage: StoreOutage;
   readonly #partition: LedQueuePartition;
   readonly #group: GroupState;
   readonly #wake: () => void;
@@ -25,6 +27,7 @@ export class JobLoader {
 
   constructor(partition: LedQueuePartition, group: GroupState, wake: () => void) {
     this.excerpts = new Excerpts(group, partition.services);
+    this.outage = new StoreOutage(partition, group);
     this.#partition = partition;
     this.#group = group;
     this.#wake = wake;
@@ -52,16 +55,22 @@ export class JobLoader {
     if (this.#loading[purpose]) return;
     this.#loading[purpose] = true;
     const { batches, services, topic, partition } = this.#partition;
+    let isAwaited = true;
     const resume = (): void => {
-      this.#loading[purpose] = false;
+      if (isAwaited) this.#loading[purpose] = false;
+      isAwaited = false;
       this.#wake();
     };
+    const warn = (why: string): void => services.logger.warn({ topic, partition, offset, why }, "a job could not be read; trying again");
     const fail = (why: string): void => {
       if (this.#isClosed) return;
-      services.logger.warn({ topic, partition, offset, why }, "a job could not be read; trying again");
+      warn(why);
       services.clock.after(READ_RETRY_MS, resume);
     };
-    batches.load(offset).then(
+    // A filter must examine the records in order.
+    const stuck = this.outage.mayReorder && purpose !== "filter" ? resume : this.#wake;
+    const isStored = batches.storedUntil(offset) > offset;
+    (isStored ? this.outage.load(offset, { stuck, failed: ({ message }) => warn(message) }) : batches.load(offset)).then(
       (batch) => {
         if (batch === undefined && this.#group.isUnfinished(offset)) return fail("its record is missing");
         if (batch !== undefined && lanes !== undefined && !this.#isClosed) this.excerpts.missed(batch, offset, lanes);
@@ -86,6 +95,7 @@ export class JobLoader {
 
   close(): void {
     this.#isClosed = true;
+    this.outage.close();
     this.#dueReader.close();
     this.excerpts.clear();
   }

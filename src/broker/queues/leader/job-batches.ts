@@ -4,9 +4,12 @@ import { limits } from "../../../base/limits.js";
 import { BodyFormat, endOffsetOf, type Frame, hasPlainBody, hasRecords, isCompressed } from "../../../base/records/frame.js";
 import { servedBytesMaxOf } from "../../../base/topics/size-limits.js";
 import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
+import { ChunkDirectory } from "../../compaction/chunk-directory.js";
 import { compactedFrames } from "../../compaction/compacted-frames.js";
+import { findState } from "../../partition/partition-state.js";
 import { compactedOffset } from "../../readable-range.js";
 import { historyOf } from "../../tiers/state/history-of.js";
+import { localStartOf } from "../../tiers/state/needs.js";
 import type { QueueServices } from "../queue-services.js";
 import type { QueueState } from "../state/queue-state.js";
 import { BatchList } from "./batch-list.js";
@@ -78,6 +81,16 @@ export class JobBatches {
         if (this.#sourceOf(offset) === source) throw thrown;
       }
     }
+  }
+
+  /** Returns the end of a range from `offset` whose records only the object store has; `offset` itself if its record is local. */
+  storedUntil(offset: number): number {
+    const replica = this.#replica;
+    const [source, local] = [this.#sourceOf(offset), localStartOf(replica)];
+    if (source === "log") return Math.max(offset, local.offset);
+    const entry = source === "chunk" ? findState(replica, ChunkDirectory)?.next(offset) : this.#state.pieceOf(offset);
+    if (entry === undefined || entry.index > local.index) return offset;
+    return Math.min(entry.to, source === "chunk" ? compactedOffset(replica) : replica.logStartOffset);
   }
 
   /** Drops the batches for which `isWanted` is false, so that an idle group takes no memory. */

@@ -3,6 +3,7 @@ import type { ServedQueue } from "../../../base/amqp/topology.js";
 import type { Timer } from "../../../base/ports.js";
 import type { ProduceRequest } from "../../data-plane-port.js";
 import { readableOffset } from "../../readable-range.js";
+import { wholeLogOf } from "../../tiers/state/whole-log.js";
 import type { Dispatcher } from "../dispatch/dispatcher.js";
 import { expiresByItself } from "../dispatch/expires-by-itself.js";
 import type { Advance, JobTimes } from "../dispatch/job-finder.js";
@@ -77,6 +78,8 @@ export class MessageLimits implements JobTimes {
   get isBehind(): boolean {
     const { partition, group } = this.#parts;
     if (this.#isClosed || this.#isPaused) return false;
+    // Publishers declare their queue first, which counts its messages.
+    if (this.#loader.outage.isActive) return false;
     if (this.#expiry === undefined || this.#round.isSearching || this.isReading || this.#queue !== group.info.amqp) return true;
     if (this.#offeredEnd !== readableOffset(partition.replica) || this.#nextMs <= partition.services.nowMs()) return true;
     // After a failover, the sizes of a long backlog take too long to wait for.
@@ -174,8 +177,9 @@ export class MessageLimits implements JobTimes {
     if (ready === undefined) return undefined;
     if (this.letters.isBlocked && this.letters.size >= amqpLimits.dyingMessages) this.#admission.admitOnlyRejected(request, this.#queue);
     ready.measure(SLICE, this.#readSize);
-    const isEstimate = ready.unsized.size > 0;
-    const bytes = isEstimate ? Math.max(ready.bytes, partition.replica.log.bytes) : ready.bytes;
+    // No write waits for a failing object store, so the queue may exceed its limit meanwhile.
+    const isEstimate = ready.unsized.size > 0 && !this.#loader.outage.isActive;
+    const bytes = isEstimate ? Math.max(ready.bytes, wholeLogOf(partition.replica).bytes) : ready.bytes;
     const wanted = this.#wanted;
     return this.#admission.admit(request, this.#queue, { count: ready.offsets.size, bytes, end: ready.end, isEstimate, wanted }, this.#sizes);
   }

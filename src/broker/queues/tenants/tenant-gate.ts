@@ -242,6 +242,7 @@ export class TenantGate implements TenantObserver {
     if (history !== undefined && (this.#lanes?.isFormerPlace(slot, history) || partition.state.flows?.blocked.has(offset))) return "dropped";
     const records = this.#loader.find(offset) ?? withRecord(loaded, offset);
     if (records === undefined) {
+      if (this.#loader.outage.leavesOut(offset)) return "dropped";
       this.#loader.load(offset, "tenants", this.#lanes);
       return "unread";
     }

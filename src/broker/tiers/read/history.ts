@@ -35,13 +35,14 @@ export class TieredHistory implements History {
     this.#parts = parts;
   }
 
+  /** Entries with forgotten aborts end with their objects, even if the disk still has them. */
   get logStart(): History["logStart"] {
-    const [{ logStart }, oldest] = [this.#log, storedParts(this.#replica)[0]];
-    return oldest === undefined || oldest.first > logStart.index ? logStart : { index: logIndex(oldest.first - 1), term: term(0) };
+    const index = Math.min(localStartOf(this.#replica).index, (storedParts(this.#replica)[0]?.first ?? Number.POSITIVE_INFINITY) - 1);
+    return index === this.#log.logStart.index ? this.#log.logStart : { index: logIndex(index), term: term(0) };
   }
 
   get startOffset(): Offset {
-    return toOffset(Math.min(this.#log.startOffset, storedParts(this.#replica)[0]?.startOffset ?? Number.POSITIVE_INFINITY));
+    return toOffset(Math.min(localStartOf(this.#replica).offset, storedParts(this.#replica)[0]?.startOffset ?? Number.POSITIVE_INFINITY));
   }
 
   get endOffset(): Offset {

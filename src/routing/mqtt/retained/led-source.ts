@@ -73,6 +73,7 @@ export class LedSource {
     if (this.#isClosed || !this.store.isLed) return;
     const { lingerMs, sweepMs } = retainedLimits;
     if (this.indexer.position < readableOffset(this.store.replica)) this.#schedule("index", lingerMs, () => this.indexer.reach());
+    else if (this.indexer.needsCheckpoint) this.#schedule("index", lingerMs, () => this.indexer.step());
     if (this.#mover.homeVersion < 0) this.#schedule("move", 0, () => this.#mover.run());
     if (this.store.state.table.size > 0) this.#schedule("sweep", sweepMs, () => this.#sweeper.sweep());
   }

@@ -1,0 +1,155 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { KIB, MIB } from "../../../src/base/limits.js";
+import { lasting, MqttScenario } from "../../support/mqtt/mqtt-scenario.js";
+import { assertBetween, GROUP, MINUTE_MS, numbers } from "./scenario.js";
+import { call, ScenarioQueue } from "./stored-queue-support.js";
+import { onTierStage, type TierStage } from "./tier-stage.js";
+
+const LARGE = "x".repeat(128 * KIB);
+const sorted = (values: readonly number[]): number[] => values.toSorted((a, b) => a - b);
+const readsOf = ({ store }: TierStage): number => store.requests.filter(({ verb, key }) => verb === "get" && key.endsWith(".log")).length;
+
+/** Lets each request fail after a time. Returns a function that ends the outage. */
+function beginOutage({ store }: TierStage, latencyMs = 5): () => void {
+  Object.assign(store, { latencyMs, faultOf: () => "down" });
+  return () => void Object.assign(store, { latencyMs: 5, faultOf: () => undefined });
+}
+
+for (const [fault, latencyMs] of Object.entries({ fails: 5, hangs: 20_000 })) {
+  test(`while the store ${fault}, only groups without order run their local jobs, and afterwards each job has run once`, () =>
+    onTierStage(async (stage) => {
+      const { scenario, topic, fill, offloaded } = stage;
+      await topic.send(-1, { delayMs: 1 });
+      await fill(12);
+      await offloaded(4);
+      const end = beginOutage(stage, latencyMs);
+      await fill(1);
+      const [plain, limited, ordered]: [number[], number[], number[]] = [[], [], []];
+      await topic.work("plain", (value) => void plain.push(value));
+      await topic.work("limited", (value) => void limited.push(value), { tenantLimits: { concurrency: 5 } });
+      await topic.work("ordered", (value) => void ordered.push(value), { order: "key" });
+      await scenario.until(() => plain.includes(12) && limited.includes(12), 8_000);
+      await scenario.sleep(3_000);
+      assert.deepEqual([plain.includes(-1), plain.includes(0), ordered], [false, false, []]);
+      end();
+      await scenario.until(() => plain.length + limited.length + ordered.length >= 3 * 14);
+      for (const values of [plain, limited, ordered]) assert.deepEqual(sorted(values), [-1, ...numbers(13)]);
+    }));
+}
+
+test("a damaged object holds up neither the jobs before it nor the local ones, and makes no dead letter", () =>
+  onTierStage(async ({ scenario, store, topic, fill, offloaded, state }) => {
+    await fill(30);
+    await offloaded(20);
+    const { name, startOffset } = state().parts[1] ?? assert.fail();
+    const [key = ""] = store.keys(name);
+    const intact = store.objects.get(key) ?? assert.fail();
+    store.objects.delete(key);
+    await fill(1);
+    const worked: number[] = [];
+    await topic.work(GROUP, (value) => void worked.push(value));
+    await scenario.until(() => [...numbers(startOffset), 30].every((value) => worked.includes(value)));
+    assert.ok(!worked.includes(startOffset));
+    store.objects.set(key, intact);
+    await scenario.until(() => worked.length >= 31);
+    assert.deepEqual(sorted(worked), numbers(31));
+  }));
+
+test("a reader asks a failing store about twice a second", () =>
+  onTierStage(async (stage) => {
+    await stage.fill(12);
+    await stage.offloaded(4);
+    await stage.uploaded();
+    beginOutage(stage);
+    const before = readsOf(stage);
+    await stage.topic.consume("readers", () => {}, { from: "earliest" });
+    await stage.scenario.sleep(10_000);
+    assertBetween(readsOf(stage) - before, 5, 25);
+  }));
+
+test("retention goes on for other topics while it waits for a job in the store", () =>
+  onTierStage(async (stage) => {
+    const { scenario, quire, topic, fill, offloaded } = stage;
+    const other = quire.topic("other");
+    await other.create({ partitions: 1, replicas: 3, settings: { segmentBytes: MIB, retentionMs: 1_000 } });
+    await other.transferLeader(0, scenario.leader?.nodeId ?? 0);
+    await topic.send(-1, { delayMs: 60 * MINUTE_MS });
+    await fill(12);
+    await offloaded(4);
+    beginOutage(stage, MINUTE_MS);
+    await topic.update({ settings: { retentionMs: 1_000 } });
+    await scenario.sleep(3_000);
+    for (const _ of numbers(12)) await other.send(LARGE);
+    await scenario.until(async () => (await other.offsets("earliest")).get(0), 8_000);
+    assert.equal((await topic.offsets("earliest")).get(0), 0);
+  }));
+
+test("compaction leaves a failing store alone for a while", () =>
+  onTierStage(async (stage) => {
+    await stage.fill(12);
+    await stage.offloaded(4);
+    await stage.uploaded();
+    beginOutage(stage);
+    const before = readsOf(stage);
+    await stage.topic.update({ settings: { cleanup: "compact" } });
+    await stage.scenario.sleep(20_000);
+    assert.equal(readsOf(stage) - before, 1);
+  }));
+
+test("the byte limit of an AMQP queue counts the messages in the store, but no publisher waits for its outage", () =>
+  onTierStage(async (stage) => {
+    const { scenario, quire, store } = stage;
+    const queue = await ScenarioQueue.declare(scenario, "q", { "x-max-length-bytes": 20 * LARGE.length, "x-overflow": "reject-publish" });
+    const message = { exchange: "", routingKey: "q", properties: {}, body: Buffer.from(LARGE) };
+    const isAccepted = async () => [...(await queue.on().publish([{ message, delayMs: 0 }], call))].length === 0;
+    const failOver = async () => {
+      const former = queue.leader;
+      former?.process?.die();
+      await scenario.until(() => queue.leader);
+      return former;
+    };
+    await quire.topic(queue.on().topic ?? "").update({ settings: { segmentBytes: MIB, localRetentionMs: 1_000 } });
+    for (const _ of numbers(20)) assert.ok(await isAccepted());
+    await scenario.sleep(10_000);
+    store.latencyMs = 400;
+    const former = await failOver();
+    assert.ok(!(await isAccepted()));
+    former?.start();
+    await scenario.sleep(5_000);
+    beginOutage(stage);
+    await failOver();
+    assert.ok(await isAccepted());
+    assert.equal((await queue.on().count(call)).ready, 21);
+  }));
+
+test("during an outage, a new MQTT subscription gets live messages from a new leader, and old messages wait", () =>
+  onTierStage(
+    async (stage) => {
+      const { scenario, quire, topic, offloaded } = stage;
+      const mqtt = new MqttScenario(scenario, stage);
+      await quire.mqtt().map("a/#", topic.name);
+      const away = await mqtt.raw(1, lasting("away"));
+      await away.subscribe("a/b", { qos: 1 });
+      await away.publish("a/kept", "kept", { qos: 1, retain: true });
+      await scenario.sleep(1_000);
+      away.close();
+      for (const value of numbers(12)) await topic.send(value, { key: value < 2 ? "a/b" : "foreign", headers: { padding: value < 2 ? "" : LARGE } });
+      await offloaded(4);
+      const end = beginOutage(stage);
+      const nodeId = scenario.leader?.nodeId;
+      await scenario.failOver();
+      await scenario.sleep(5_000);
+      const [back, fresh] = [await mqtt.raw(nodeId, lasting("away")), await mqtt.raw(nodeId)];
+      await fresh.subscribe("a/b", { qos: 1 });
+      await topic.send(12, { key: "a/b" });
+      assert.deepEqual([await mqtt.payloads(fresh), await mqtt.payloads(back)], [["12"], []]);
+      await fresh.subscribe("a/kept");
+      await scenario.sleep(20_000);
+      end();
+      assert.deepEqual(await mqtt.payloads(back), ["0", "1", "12"]);
+      assert.deepEqual(await mqtt.payloads(fresh), ["kept"]);
+    },
+    {},
+    { listeners: ["mqtt"] },
+  ));
