@@ -35,7 +35,7 @@ async function measure(plans: Sides, rounds: number): Promise<[SideResult, ...Si
 async function runScenario(plans: Sides, { profile, json, rounds }: Options): Promise<void> {
   const [{ scenario }] = plans;
   const { title, obstacle } = SCENARIOS.get(scenario) ?? {};
-  const missing = plans.map(({ peer }) => obstacle?.(peer)).find(Boolean);
+  const missing = plans.map(({ peer, setup }) => obstacle?.(peer, setup)).find(Boolean);
   if (missing !== undefined) return printMessage(`skipped: ${scenario} (${missing})`);
   printMessage(`Running ${scenario} …`);
   if (profile) {

@@ -16,6 +16,9 @@ Measures scenarios with three real brokers on this machine. Each takes one to a 
   --seconds N        Length of a turn. Default: that of the scenario
   --warm-up N        Seconds of load before the measurement. Default: that of the scenario
   --devices N        Connections of mqtt-idle, or sessions and retained names of mqtt-fleet
+  --megabytes N      History of tiered-read and tiered-replace
+  --objects N        Objects of tiered-objects
+  --folder-store     Let tiered-produce and tiered-replace upload to a folder instead of MinIO
   --profile          Print where each process spends CPU time, allocates and copies
   --json             Print the figures of all rounds, or the profile, as one line of JSON for each scenario
   --smoke            Run one tiny turn, to see that a scenario works. Without a scenario, runs all
@@ -43,11 +46,20 @@ export const listScenarios = (): string =>
 /** @throws Error with a message for the user */
 export function readOptions(args: readonly string[]): Options {
   const [text, flag] = [{ type: "string" }, { type: "boolean", default: false }] as const;
-  const flags = { help: flag, list: flag, profile: flag, json: flag, table: flag, smoke: flag, "no-fsync": flag };
+  const flags = { help: flag, list: flag, profile: flag, json: flag, table: flag, smoke: flag, "no-fsync": flag, "folder-store": flag };
   const { values, positionals: scenarios } = parseArgs({
     args: [...args],
     allowPositionals: true,
-    options: { ...flags, against: { type: "string", multiple: true }, rounds: text, seconds: text, "warm-up": text, devices: text },
+    options: {
+      ...flags,
+      against: { type: "string", multiple: true },
+      rounds: text,
+      seconds: text,
+      "warm-up": text,
+      devices: text,
+      megabytes: text,
+      objects: text,
+    },
   });
   const { help, list, profile, json, table, smoke, against = [] } = values;
   const unknown = scenarios.find((name) => !SCENARIOS.has(name));
@@ -56,7 +68,7 @@ export function readOptions(args: readonly string[]): Options {
   if (table && (scenarios.length > 0 || against.length > 0 || profile || json || values["no-fsync"])) {
     throw new Error("--table has fixed scenarios and settings; give only --rounds, --seconds, --warm-up or --smoke with it");
   }
-  const numberOf = (name: "rounds" | "seconds" | "warm-up" | "devices", min: number): number | undefined => {
+  const numberOf = (name: "rounds" | "seconds" | "warm-up" | "devices" | "megabytes" | "objects", min: number): number | undefined => {
     const given = values[name];
     if (given !== undefined && !(Number(given) >= min && Number.isFinite(Number(given))))
       throw new Error(`--${name} ${given} is not a number of at least ${min}`);
@@ -74,6 +86,9 @@ export function readOptions(args: readonly string[]): Options {
       warmUpSeconds: numberOf("warm-up", 0) ?? presets?.warmUpSeconds,
       turnSeconds: numberOf("seconds", 0.1) ?? presets?.turnSeconds,
       devices: numberOf("devices", 1),
+      megabytes: numberOf("megabytes", 1),
+      objects: numberOf("objects", 1),
+      folderStore: values["folder-store"],
     },
   };
 }

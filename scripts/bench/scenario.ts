@@ -21,6 +21,11 @@ export interface Setup {
   readonly turnSeconds: number | undefined;
   /** Replaces the size of an MQTT fleet. */
   readonly devices: number | undefined;
+  /** These two replace the size of a tiered history. */
+  readonly megabytes: number | undefined;
+  readonly objects: number | undefined;
+  /** Whether the object store is a folder instead of MinIO. */
+  readonly folderStore: boolean;
 }
 
 export const PEERS = ["kafka", "bullmq", "rabbitmq", "mosquitto", "nats", "rocketmq", "baseline"] as const;
@@ -34,7 +39,7 @@ export interface Scenario {
   /** The same load on other systems. Their figures have the same labels. */
   readonly peers?: Readonly<Partial<Record<Peer, Load>>>;
   /** Returns what this machine lacks for a side of the scenario, if anything. */
-  readonly obstacle?: (peer: Peer | undefined) => string | undefined;
+  readonly obstacle?: (peer: Peer | undefined, setup: Setup) => string | undefined;
 }
 
 /** The result of some seconds of load. `count` is the number of records, jobs or transactions, by which costs are divided. */

@@ -9,6 +9,8 @@ import { catchUp, coldRead, failover, idlePartitions, overTls, replace, restart,
 import { rocketmq } from "./loads/rocketmq.js";
 import { startup, testClusters } from "./loads/startup.js";
 import { filteredRead, manyConnections, streams } from "./loads/streams.js";
+import { tieredObjects } from "./loads/tiered-objects.js";
+import { missingMinio, tieredProduce, tieredRead, tieredReplace } from "./loads/tiers.js";
 import { smallTransactions, transform } from "./loads/transactions.js";
 import { baseline } from "./peers/baseline.js";
 import { bullmqFlows, bullmqJobs, rabbitmqJobs } from "./peers/job-servers.js";
@@ -77,6 +79,19 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     "mqtt-fleet": { title: "A broker with offline sessions and retained names is killed (default: 100,000 each)", load: mqttFleet },
 
     rocketmq: { title: "64 senders that await each 1 KiB message and a push consumer, with RocketMQ's Java client", ...rocketmq },
+
+    "tiered-produce": {
+      title: "1 KiB records to a tiered and a local topic, at full speed and at 20,000 records/s",
+      load: tieredProduce,
+      obstacle: missingMinio,
+    },
+    "tiered-read": { title: "One partition from MinIO with 50 ms of latency, and from local files (default: 2 GB)", load: tieredRead, obstacle: missingMinio },
+    "tiered-replace": {
+      title: "A new broker replaces a lost one with tiered history, without load (default: 20 GB)",
+      load: tieredReplace,
+      obstacle: missingMinio,
+    },
+    "tiered-objects": { title: "A broker restarts with generated, not uploaded, history in 100 partitions (default: a million objects)", load: tieredObjects },
 
     failover: { title: "A leader is killed at 20,000 records/s", ...failover },
     "cold-read": { title: "5 GB are read from disk beside a producer", ...coldRead },

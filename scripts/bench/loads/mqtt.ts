@@ -37,7 +37,7 @@ const onAllSystems = (loadOn: (start: (setup: Setup) => Promise<MqttServers>) =>
   peers: { mosquitto: loadOn(startMosquitto), nats: loadOn(startNats) },
 });
 
-const residentBytes = async (pid: number): Promise<number> => 1_024 * Number(await runProgram("ps", ["-o", "rss=", "-p", String(pid)]));
+export const residentBytes = async (pid: number): Promise<number> => 1_024 * Number(await runProgram("ps", ["-o", "rss=", "-p", String(pid)]));
 
 const flow = (plan: FlowPlan, brokers = 3) =>
   onAllSystems((start) => async (setup) => {
