@@ -72,16 +72,15 @@ test("retention goes on for other topics while it waits for a job in the store",
   onTierStage(async (stage) => {
     const { scenario, quire, topic, fill, offloaded } = stage;
     const other = quire.topic("other");
-    await other.create({ partitions: 1, replicas: 3, settings: { segmentBytes: MIB, retentionMs: 1_000 } });
-    await other.transferLeader(0, scenario.leader?.nodeId ?? 0);
+    await other.create({ partitions: 3, replicas: 1, settings: { segmentBytes: MIB, retentionMs: 1_000 } });
     await topic.send(-1, { delayMs: 60 * MINUTE_MS });
     await fill(12);
     await offloaded(4);
     beginOutage(stage, MINUTE_MS);
     await topic.update({ settings: { retentionMs: 1_000 } });
-    await scenario.sleep(3_000);
-    for (const _ of numbers(12)) await other.send(LARGE);
-    await scenario.until(async () => (await other.offsets("earliest")).get(0), 8_000);
+    await scenario.sleep(10_000);
+    for (const at of numbers(30)) await other.send(LARGE, { partition: at % 3 });
+    await scenario.until(async () => Math.min(...(await other.offsets("earliest")).values()) > 0, 8_000);
     assert.equal((await topic.offsets("earliest")).get(0), 0);
   }));
 
