@@ -84,3 +84,8 @@ test("the region comes from the setting, the variable or the endpoint, and error
   assert.deepEqual([regionOf("a", "b"), regionOf("", "b"), regionOf("", "")], ["a", "b", "eu-west-1"]);
   assert.throws(() => locateBucket({ store: "s3://b" }, {}, BROKER_USE), { reason: "INVALID_SETTING", message: /set tiering.endpoint/ });
 });
+
+test("a mistyped bucket is not taken for a folder, and its refusal repeats no keys", () => {
+  for (const store of ["s3:/history", "S3:history", "s3://id:hush/hush@history"])
+    assert.throws(() => locateBucket({ store }, {}, BROKER_USE), { reason: "INVALID_SETTING", message: /^(?!.*hush).*s3:\/\/BUCKET/ });
+});

@@ -67,7 +67,8 @@ export class RetentionJob {
         replica.log.date(now);
         // After a restart, the view has the settings of an old snapshot until it is ready.
         const found = replica.serving && view.ready ? view.partitionOf(replica.replicaSetId) : undefined;
-        if (found === undefined || !hasRetention(found.topic.settings)) continue;
+        // A read-only topic follows its owner, which may have another retention by now, or be lost.
+        if (found === undefined || found.topic.isReadOnly || !hasRetention(found.topic.settings)) continue;
         const at = { topic: found.topic.name, partition: found.partition.partition };
         if (hasRecordsInHead(replica)) segmentAgeMs = Math.min(segmentAgeMs, found.topic.settings.segmentAgeMs || Number.POSITIVE_INFINITY);
         const segments = isMetadataCurrent() ? expiredSegments(replica, found.topic.settings, now) : [];

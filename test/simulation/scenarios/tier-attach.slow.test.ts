@@ -220,6 +220,8 @@ test("a half-deleted topic stays deleted, and records that were never uploaded h
     await stage.topic.update({ settings: { retentionMs: 0 } });
     await stage.scenario.sleep(2_000);
   });
+  store.objects.set("deleted/", Buffer.alloc(0));
+  store.faultOf = (_verb, key) => (key.endsWith("/") ? "down" : undefined);
   await successor(store, async (stage) => {
     assert.deepEqual((await attach(stage)).warnings, ["jobs/0: the offsets from 1 to 1 were never uploaded"]);
     await stage.quire.transaction((tx) => void tx.send(stage.topic, 1));
@@ -247,5 +249,13 @@ test("a new queue group runs each old job once, and none before its time", async
     await topic.send(4, { jobId: "one" });
     await scenario.until(() => ran.includes(0));
     assert.deepEqual([ran.sort(), scenario.nowMs >= dueMs], [numbers(5), true]);
+  });
+});
+
+test("a read-only topic serves the records that have expired since the loss of their owner", async () => {
+  await successor(await lostAfter((stage) => upload(stage, [0]), { settings: { retentionMs: 3_000 } }), async (stage) => {
+    await attach(stage, { takesOver: false });
+    await stage.scenario.sleep(8_000);
+    assert.deepEqual(await valuesOf(stage.topic), [0]);
   });
 });

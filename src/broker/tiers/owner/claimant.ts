@@ -77,7 +77,8 @@ export class Claimant {
   /** Also removes the marks of this cluster's topics, because a recovery can undo a deletion. */
   async #markedAsDeleted(): Promise<string[]> {
     const { store, view } = this.#services;
-    const marked = new Set(await namesIn(store, DELETED_FOLDER));
+    // Tools that copy a bucket may add an object for the folder itself, whose purge would fail for ever.
+    const marked = new Set((await namesIn(store, DELETED_FOLDER)).filter((name) => /^[\w-]+$/.test(name)));
     for (const { topicId, isReadOnly } of view.topics()) if (!isReadOnly && marked.delete(topicId)) await store.delete(`${DELETED_FOLDER}/${topicId}`);
     return [...marked];
   }
