@@ -7,7 +7,13 @@ import { onTierStage, type TierStage } from "./tier-stage.js";
 const ALL_LOCAL = { settings: { tiered: true, localRetentionMs: 0 } };
 const nameIn = (key: string) => key.split("/").at(-1);
 const localStarts = ({ scenario, replicaOn }: TierStage) => scenario.brokers.map((broker) => replicaOn(broker)?.log.startOffset);
-const isTidy = ({ store, state }: TierStage) => String(store.keys().filter((key) => !key.startsWith("claims/")).map(nameIn)) === String([state().published, ...state().parts].map((part) => part?.name));
+const isTidy = ({ store, state }: TierStage) =>
+  String(
+    store
+      .keys()
+      .filter((key) => !key.startsWith("claims/"))
+      .map(nameIn),
+  ) === String([state().published, ...state().parts].map((part) => part?.name));
 
 test("segments leave the disks only after their upload, and an idle partition then makes no requests", () =>
   onTierStage(async (stage) => {
