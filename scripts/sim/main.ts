@@ -32,6 +32,11 @@ const options = await yargs(hideBin(process.argv))
     brokers: { type: "number", requiresArg: true, describe: "Number of brokers of every cluster (3 to 7). Default: the seed decides" },
     queues: { type: "boolean", default: false, describe: "Clients use queue groups instead of producers and consumer groups. The pace is then 1" },
     operations: { type: "boolean", default: false, describe: "Brokers join and leave, and partitions move. Combines with the other options" },
+    tiers: {
+      type: "boolean",
+      default: false,
+      describe: "Topics are tiered, in an object store with faults. Combines with the other options. The pace is then 1",
+    },
     transactions: { type: "boolean", default: false, describe: "Clients use transactions. The pace is then 1" },
     compaction: { type: "boolean", default: false, describe: "Clients use a compacted topic, with tombstones and tables. The pace is then 1" },
     amqp: { type: "boolean", default: false, describe: "Clients speak AMQP 0-9-1, with stored and temporary queues. The pace is then 1" },
@@ -56,7 +61,7 @@ if (options.seed !== undefined) await repeatRun(options.seed);
 else await runMany([...new Set(options.seeds.split(",").flatMap(seedsOf))]);
 
 async function repeatRun(seed: number): Promise<void> {
-  const { minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, rocketmq, jobs, operations } = options;
+  const { minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, rocketmq, jobs, operations, tiers } = options;
   const mode = options.mode === "both" ? modeOf(seed) : options.mode;
   const outcome = await new ClusterSimulation({
     seed,
@@ -72,6 +77,7 @@ async function repeatRun(seed: number): Promise<void> {
     rocketmq,
     jobs,
     operations,
+    tiers,
     linesMax: Math.max(0, options.lines),
   }).run();
   for (const line of outcome.lines) console.log(line);
@@ -93,6 +99,7 @@ async function repeatRun(seed: number): Promise<void> {
       rocketmq,
       jobs,
       operations,
+      tiers,
       report: outcome.violation.report(),
     }),
   );
@@ -100,7 +107,7 @@ async function repeatRun(seed: number): Promise<void> {
 }
 
 async function runMany(seeds: readonly number[]): Promise<void> {
-  const { mode, minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, rocketmq, jobs, operations, processes } = options;
+  const { mode, minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, rocketmq, jobs, operations, tiers, processes } = options;
   const total = await runSeeds(
     {
       seeds,
@@ -116,6 +123,7 @@ async function runMany(seeds: readonly number[]): Promise<void> {
       rocketmq,
       jobs,
       operations,
+      tiers,
       mode: mode === "both" ? modeOf : () => mode,
     },
     (failure) => console.error(`${reportOf(failure)}\n`),

@@ -23,6 +23,7 @@ export interface SeedsOptions {
   readonly rocketmq?: boolean | undefined;
   readonly jobs?: boolean | undefined;
   readonly operations?: boolean | undefined;
+  readonly tiers?: boolean | undefined;
   /** Whether to start no more seeds after a violation. */
   readonly stopAtFirst?: boolean;
   /** Path of the program that runs the seeds. Default: `worker.js` of this build. */
@@ -48,6 +49,7 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
     rocketmq,
     jobs,
     operations,
+    tiers,
     stopAtFirst = false,
     worker = WORKER,
   } = options;
@@ -61,7 +63,7 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
     try {
       for (const seed of unstarted) {
         if (stopAtFirst && violations > 0) return;
-        const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, rocketmq, jobs, operations };
+        const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, rocketmq, jobs, operations, tiers };
         const answer = await child.call("run", task);
         done += 1;
         addTally(tally, answer.tally);

@@ -25,7 +25,7 @@ export function summaryOf({ seeds, violations, tally, realMs }: Total): string {
   const transactions = `${figure(tally.transactions)} transactions (${figure(tally.committedRecords)} records committed, ${figure(tally.abortedRecords)} aborted), `;
   const moves = `${figure(tally.movedReplicas)} replicas moved away, ${figure(tally.removedBrokers)} brokers removed, `;
   const compaction = `${figure(tally.keyedRecords)} records with keys (${figure(tally.compactedRecords)} removed by compaction, ${figure(tally.views)} views compared), `;
-  const protocols = (["amqp", "mqtt", "rocketmq", "jobs"] as const).map((protocol) => {
+  const protocols = (["amqp", "mqtt", "rocketmq", "jobs", "tiers"] as const).map((protocol) => {
     const counts = Object.entries(tally[protocol]).map(([what, count]) => `${figure(count)} ${what}`);
     return counts.length === 0 ? "" : `${protocol.toUpperCase()} (${counts.join(", ")}), `;
   });
@@ -41,7 +41,7 @@ export interface Failure extends PlanOptions {
 }
 
 /** The options of `npm run sim` that select the clients. */
-export const WORKLOADS = ["queues", "transactions", "compaction", "amqp", "mqtt", "rocketmq", "jobs", "operations"] as const;
+export const WORKLOADS = ["queues", "transactions", "compaction", "amqp", "mqtt", "rocketmq", "jobs", "operations", "tiers"] as const;
 
 export function reportOf({ seed, mode, minutes, pace, brokers, report, ...options }: Failure): string {
   const workloads = WORKLOADS.map((name) => (options[name] === true ? ` --${name}` : "")).join("");

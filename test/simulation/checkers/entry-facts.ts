@@ -3,9 +3,11 @@ import { type Offset, offset } from "../../../src/base/ids.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../../src/base/records/frame.js";
 import { decodeStep } from "../../../src/broker/compaction/pass-steps.js";
+import { readEntrySteps } from "../../../src/broker/formats/corrupt-entry.js";
 import { partsOf } from "../../../src/broker/formats/merged-index.js";
 import { decodeTrimEntry } from "../../../src/broker/formats/trim-entry.js";
 import { decodeProducersEntry } from "../../../src/broker/producers/producers-entry.js";
+import type { TierStep } from "../../../src/broker/tiers/state/tier-state.js";
 import { mixed } from "./known-entries.js";
 import type { EntryFacts } from "./observations.js";
 
@@ -36,8 +38,12 @@ export function factsOf(frame: Frame): EntryFacts {
   return { index, term: inTerm, kind, baseOffset, endOffset: endOffsetOf(frame), digest, bodyCrc32, trimsBefore, sequences, forgets };
 }
 
+/** `StoredPartition` checks that the store has these records. */
+const storedBefore = (step: TierStep): number => (step.kind === "splice" ? (step.parts.at(-1)?.endOffset ?? 0) : 0);
+
 function droppableBefore({ kind, body }: Frame): Offset | undefined {
   if (kind === EntryKind.trim) return decodeTrimEntry(body);
+  if (kind === EntryKind.tierSteps) return offset(Math.max(0, ...(readEntrySteps(body) as TierStep[]).map(storedBefore)));
   const step = kind === EntryKind.compactionStep ? decodeStep(body).step : undefined;
   return step?.kind === "chunk" ? offset(step.wholeTo) : undefined;
 }

@@ -25,6 +25,7 @@ import { scheduleMutants } from "./schedule-mutants.js";
 
 import { storageMutants } from "./storage-mutants.js";
 import { tenantMutants } from "./tenant-mutants.js";
+import { tierMutants } from "./tier-mutants.js";
 import { transactionMutants } from "./transaction-mutants.js";
 import { workMutants } from "./work-mutants.js";
 import { writeMutants } from "./write-mutants.js";
@@ -58,6 +59,7 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...mqttMutants,
   ...rocketmqMutants,
   ...jobsMutants,
+  ...tierMutants,
   ...writeMutants,
   ...consensusMutants,
 ];

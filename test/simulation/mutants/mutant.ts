@@ -32,6 +32,7 @@ export const PARTS = [
   "jobs",
   "operations",
   "streams",
+  "tiers",
 ] as const;
 export type Part = (typeof PARTS)[number];
 

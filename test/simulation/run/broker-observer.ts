@@ -89,6 +89,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
       if (!this.#observed.has(replica)) this.#observeProposals(replica, checker);
       checker.observe(replica);
       if (checker.violation !== undefined) throw checker.violation;
+      this.#options.cluster.options.tiers?.observeReplica(replica);
     }
   }
 
@@ -98,13 +99,14 @@ export class BrokerObserver implements ReplicaManagerObserver {
   }
 
   #observeMachine(id: ReplicaSetId, machine: StateMachine): void {
-    const { names, groups, queues, transactions, compaction, jobs, trims, producers } = this.#options.cluster.options;
+    const { names, groups, queues, transactions, compaction, jobs, tiers, trims, producers } = this.#options.cluster.options;
     if (machine instanceof MetadataMachine) {
       this.#metadata = machine;
       names.watch(machine);
       groups?.observeMetadata(machine);
       queues?.observeMetadata(machine);
       jobs?.observeMetadata(machine);
+      tiers?.observeMetadata(machine);
       return;
     }
     trims.observe(id, machine);
@@ -115,6 +117,7 @@ export class BrokerObserver implements ReplicaManagerObserver {
     transactions?.observePartition(id, machine, this.#options.process);
     compaction?.observePartition(id, machine);
     jobs?.observePartition(id, machine);
+    tiers?.observePartition(id, machine);
   }
 
   #observeProposals(replica: LocalReplica, checker: ReplicaSetChecker): void {

@@ -19,6 +19,7 @@ import type { JobsObserver } from "./jobs/jobs-observer.js";
 import type { PartitionNames } from "./partition-names.js";
 import type { ProducerObserver } from "./producer-observer.js";
 import type { QueueObserver } from "./queues/queue-observer.js";
+import type { TierObserver } from "./tiers/tier-observer.js";
 import type { TransactionObserver } from "./transactions/transaction-observer.js";
 import type { TrimObserver } from "./trim-observer.js";
 
@@ -37,6 +38,8 @@ export interface ClusterObserverOptions {
   readonly compaction: CompactionObserver | undefined;
   /** Undefined in a run without `--jobs`. */
   readonly jobs: JobsObserver | undefined;
+  /** Undefined in a run without a store. */
+  readonly tiers: TierObserver | undefined;
 }
 
 /** Reports everything that happens in the brokers to the checkers of their replica sets. */

@@ -92,3 +92,12 @@ test("a run with RocketMQ clients repeats too, and has redeliveries and checks o
   assert.equal(again.hash, first.hash);
   for (const figure of ["redeliveries", "checks"]) assert.ok((first.tally.rocketmq[figure] ?? 0) > 0, JSON.stringify(first.tally));
 });
+
+test("a run with tiers repeats too, and reads history and pages from the store", async () => {
+  const run = { ...RUN, seed: 5, minutes: 0.3, tiers: true };
+  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
+
+  assert.equal(first.violation, undefined);
+  assert.equal(again.hash, first.hash);
+  for (const figure of ["reads of history", "reads of pages", "deletions"]) assert.ok((first.tally.tiers[figure] ?? 0) > 0, JSON.stringify(first.tally));
+});

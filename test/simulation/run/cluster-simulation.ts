@@ -1,4 +1,5 @@
 import { KIB } from "../../../src/base/limits.js";
+import { tierLimits } from "../../../src/broker/tiers/tiers-port.js";
 import type { LocalReplicaManager } from "../../../src/replica/replica-manager.js";
 import { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import { checkAmqpSafety, findUnfinished } from "../checkers/amqp/check-amqp.js";
@@ -11,6 +12,7 @@ import { ClusterObserver } from "./cluster-observer.js";
 import { describeReplicas, mayHaveHalted, whyClusterUnsettled } from "./cluster-state.js";
 import { CompactionClients } from "./compaction/compaction-clients.js";
 import { CompactionObserver } from "./compaction/compaction-observer.js";
+import { createBrokers } from "./create-brokers.js";
 import { createWorkload } from "./create-workload.js";
 import { FaultInjector } from "./fault-injector.js";
 import { FinalReads } from "./final-reads.js";
@@ -30,10 +32,11 @@ import { ProducerObserver } from "./producer-observer.js";
 import { QueueClients } from "./queues/queue-clients.js";
 import { QueueObserver } from "./queues/queue-observer.js";
 import { RocketmqClients } from "./rocketmq/rocketmq-clients.js";
-import { ROCKETMQ_FLAGS } from "./rocketmq/rocketmq-plan.js";
-import { SimBroker } from "./sim-broker.js";
+import type { SimBroker } from "./sim-broker.js";
 import { type SimClient, timingOptions } from "./sim-client.js";
 import { emptyTally, type Tally } from "./tally.js";
+import { TierObserver } from "./tiers/tier-observer.js";
+import { tierOperator } from "./tiers/tier-operator.js";
 import { TransactionClients } from "./transactions/transaction-clients.js";
 import { TransactionObserver } from "./transactions/transaction-observer.js";
 import { TrimObserver } from "./trim-observer.js";
@@ -105,6 +108,7 @@ export class ClusterSimulation {
     const transactionObserver = plan.transactions && new TransactionObserver({ world, plan: plan.transactions, names, recorder, onViolation });
     const compactionObserver = plan.compaction && new CompactionObserver(world, plan, names);
     const jobsObserver = plan.jobs && new JobsObserver({ world, plan, names, onViolation });
+    const tiers = plan.tiers && new TierObserver({ world, plan: plan.tiers, onViolation });
     this.observer = new ClusterObserver({
       world,
       names,
@@ -115,8 +119,9 @@ export class ClusterSimulation {
       transactions: transactionObserver,
       compaction: compactionObserver,
       jobs: jobsObserver,
+      tiers,
     });
-    this.brokers = this.#createBrokers();
+    this.brokers = createBrokers(this, () => this.#faults.keeper);
     const brokers = this.addresses;
     this.operator = new Operator({ world, network, plan, brokers, recorder });
     const connect = { ...timingOptions(plan.pace, 30_000), readAheadBytes: 64 * KIB, adminTimeoutMs: 15_000 };
@@ -136,6 +141,7 @@ export class ClusterSimulation {
     this.rocketmq = plan.rocketmq && new RocketmqClients({ world, network, plan: plan.rocketmq, brokers: this.brokers, onViolation });
     this.jobs = plan.jobs && jobsObserver && new JobsClients({ world, network, plan: plan.jobs, brokers, connect, observer: jobsObserver });
     const others = [...(this.queues?.senders ?? []), ...(this.transactions?.others ?? []), ...(this.compaction?.writers ?? [])];
+    if (tiers !== undefined) others.push(tierOperator(this, tiers));
     this.clients = [...createWorkload({ world, network, plan, brokers, recorder }), ...others, ...this.#finishers];
     this.#faults = new FaultInjector(this);
     this.#changes = plan.operations && new ClusterChanges(this, this.#faults.keeper, plan.operations);
@@ -144,11 +150,14 @@ export class ClusterSimulation {
 
   async run(): Promise<Outcome> {
     let violation: Violation | undefined;
+    const realLimits = { ...tierLimits };
+    Object.assign(tierLimits, this.plan.tiers?.limits);
     try {
       await this.#run();
     } catch (thrown) {
       violation = thrown instanceof Violation ? thrown : unexpectedError(thrown);
     }
+    Object.assign(tierLimits, realLimits);
     const { world, tally, groups } = this;
     tally.events = world.events;
     tally.simulatedMs = world.nowMs;
@@ -164,6 +173,7 @@ export class ClusterSimulation {
     Object.assign(tally.mqtt, this.mqtt?.ledger.figures);
     Object.assign(tally.rocketmq, this.rocketmq?.ledger.figures);
     Object.assign(tally.jobs, this.observer.options.jobs?.figures);
+    Object.assign(tally.tiers, this.observer.options.tiers?.figures);
     return { hash: world.trace.hash, tally, violation, lines: world.trace.lines() };
   }
 
@@ -221,8 +231,9 @@ export class ClusterSimulation {
     if (this.transactions !== undefined) await this.#settleTransactions(this.transactions, mustServe);
     if (this.compaction !== undefined) await this.#settleCompaction(this.compaction, mustServe);
     if (this.amqp !== undefined) await this.#settleAmqp(this.amqp, mustServe);
-    await this.#reachGoals(mustServe);
+    await this.#reachGoals((this.mqtt ?? this.rocketmq ?? this.jobs)?.goals(), mustServe);
     for (const client of [...clients, ...this.#finishers]) client.crash();
+    await this.#reachGoals(this.observer.options.tiers?.goals(), mustServe);
     finalReads.start();
     const isRead = await this.#until(() => finalReads.isDone, mustServe || this.transactions === undefined ? SETTLE_MS : SETTLE_MS / 8);
     if (!mustServe) return;
@@ -232,7 +243,7 @@ export class ClusterSimulation {
     }
     if (!isRead) throw this.#timeout("every partition has a leader and can be read");
     // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in it.
-    if ((this.queues ?? this.transactions ?? this.compaction ?? this.amqp ?? this.mqtt ?? this.rocketmq ?? this.jobs) === undefined)
+    if ((this.queues ?? this.transactions ?? this.compaction ?? this.amqp ?? this.mqtt ?? this.rocketmq ?? this.jobs ?? this.plan.tiers) === undefined)
       await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
     while (!(await this.#compareReplicas()));
   }
@@ -308,8 +319,8 @@ export class ClusterSimulation {
     throw findUnfinished(amqp.history) ?? this.#timeout(`AMQP clients leave nothing behind (${left.join("; ")})`);
   }
 
-  async #reachGoals(mustServe: boolean): Promise<void> {
-    for (const [claim, obstacles] of (this.mqtt ?? this.rocketmq ?? this.jobs)?.goals() ?? []) {
+  async #reachGoals(goals: Iterable<readonly [string, () => readonly string[]]> | undefined, mustServe: boolean): Promise<void> {
+    for (const [claim, obstacles] of goals ?? []) {
       if (await this.#until(() => obstacles().length === 0, mustServe ? SETTLE_MS : SETTLE_MS / 8)) continue;
       if (!mustServe || mayHaveHalted(this.#managers())) return;
       throw this.#timeout(`${claim} (${obstacles().join("; ")})`);
@@ -365,34 +376,5 @@ export class ClusterSimulation {
       actual: `it has not happened${unsettled === undefined ? "" : `; ${unsettled}`}`,
       evidence: [...events, ...describeReplicas(managers)],
     });
-  }
-
-  #createBrokers(): SimBroker[] {
-    const { world, network, plan, observer } = this;
-    const { racks, pace, journalBytesMax, inflightBytesMax } = plan;
-    const brokers = plan.brokers + (plan.operations?.spareBrokers ?? 0);
-    return Array.from(
-      { length: brokers },
-      (_, at) =>
-        new SimBroker({
-          world,
-          network,
-          nodeId: at + 1,
-          founders: plan.brokers,
-          brokers,
-          racks,
-          pace,
-          journalBytesMax,
-          inflightBytesMax,
-          // A group that expired would process its records again.
-          keepsGroups: plan.transactions !== undefined || plan.compaction !== undefined,
-          compactionMemoryBytes: plan.compaction?.memoryBytes,
-          listeners: (["amqp", "mqtt", "rocketmq"] as const).filter((protocol) => plan[protocol] !== undefined),
-          ...(plan.rocketmq && { flags: ROCKETMQ_FLAGS }),
-          observer,
-          onDeath: (broker) => this.#faults.keeper.startSoon(broker),
-          onEnd: (broker, reason) => this.#faults.keeper.ended(broker, reason),
-        }),
-    );
   }
 }

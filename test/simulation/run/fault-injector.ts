@@ -38,6 +38,7 @@ export class FaultInjector {
     }
     this.#disturbClock();
     this.#aimed?.start();
+    this.#simulation.observer.options.tiers?.store.startFaults();
     this.keeper.restartFailed();
   }
 
@@ -45,6 +46,7 @@ export class FaultInjector {
   end(): void {
     this.#isOver = true;
     this.#aimed?.end();
+    this.#simulation.observer.options.tiers?.store.endFaults();
     const { network, brokers, clients, world } = this.#simulation;
     world.note("faults", "all faults end");
     network.faults.endAll();

@@ -6,12 +6,19 @@ import { withMqtt } from "./mqtt/mqtt-plan.js";
 import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
 import { withQueues } from "./queues/queue-plan.js";
 import { withRocketmq } from "./rocketmq/rocketmq-plan.js";
+import { withTiers } from "./tiers/tiers-plan.js";
 import { withTransactions } from "./transactions/transaction-plan.js";
 
 const WITH_CLIENTS = { amqp: withAmqp, mqtt: withMqtt, rocketmq: withRocketmq, compaction: withCompaction, jobs: withJobs };
 
-/** Draws the plan for the clients that the options select. */
 export function planOf(world: World, options: PlanOptions): Plan {
+  if (options.tiers !== true) return planOfClients(world, options);
+  // The lease on the store and the period of uploads do not follow the pace.
+  return withTiers(planOfClients(world, { ...options, pace: 1 }), world.random("tiers plan"));
+}
+
+/** Draws the plan for the clients that the options select. */
+function planOfClients(world: World, options: PlanOptions): Plan {
   const kind = (["amqp", "mqtt", "rocketmq", "compaction", "jobs"] as const).find((each) => options[each] === true);
   if (kind !== undefined) {
     const random = world.random(`${kind} plan`);

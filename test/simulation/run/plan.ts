@@ -10,6 +10,7 @@ import type { JobsPlan } from "./jobs/jobs-plan.js";
 import type { MqttPlan } from "./mqtt/mqtt-plan.js";
 import type { QueuesPlan } from "./queues/queue-plan.js";
 import type { RocketmqPlan } from "./rocketmq/rocketmq-plan.js";
+import type { TiersPlan } from "./tiers/tiers-plan.js";
 import type { TransactionsPlan } from "./transactions/transaction-plan.js";
 
 /**
@@ -94,6 +95,8 @@ export interface Plan {
   readonly rocketmq?: RocketmqPlan;
   /** Set only in a run with `PlanOptions.jobs`. */
   readonly jobs?: JobsPlan;
+  /** Set only in a run with `PlanOptions.tiers`. */
+  readonly tiers?: TiersPlan;
   /** The mean time between two faults of each kind. Kinds without a time do not happen. */
   readonly faultSeconds: FaultSeconds;
   /**
@@ -135,6 +138,8 @@ export interface PlanOptions {
   readonly rocketmq?: boolean | undefined;
   /** Whether the clients use flows, results, job ids and limits for tenants. */
   readonly jobs?: boolean | undefined;
+  /** Whether the cluster has an object store, and its topics are tiered. */
+  readonly tiers?: boolean | undefined;
 }
 
 /** Draws what happens in a run: the size of the cluster, its topics, clients and faults. */

@@ -38,6 +38,8 @@ export interface Tally {
   rocketmq: Record<string, number>;
   /** The same for a run with `--jobs`. */
   jobs: Record<string, number>;
+  /** The requests and the faults of the object store. */
+  tiers: Record<string, number>;
 }
 
 export const emptyTally = (): Tally => ({
@@ -68,11 +70,12 @@ export const emptyTally = (): Tally => ({
   mqtt: {},
   rocketmq: {},
   jobs: {},
+  tiers: {},
 });
 
 export function addTally(to: Tally, more: Tally): void {
   for (const key of Object.keys(more) as (keyof Tally)[])
-    if (key !== "faults" && key !== "amqp" && key !== "mqtt" && key !== "rocketmq" && key !== "jobs") to[key] += more[key];
-  for (const key of ["faults", "amqp", "mqtt", "rocketmq", "jobs"] as const)
+    if (key !== "faults" && key !== "amqp" && key !== "mqtt" && key !== "rocketmq" && key !== "jobs" && key !== "tiers") to[key] += more[key];
+  for (const key of ["faults", "amqp", "mqtt", "rocketmq", "jobs", "tiers"] as const)
     for (const [kind, count] of Object.entries(more[key])) to[key][kind] = (to[key][kind] ?? 0) + count;
 }

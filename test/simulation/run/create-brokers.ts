@@ -1,0 +1,35 @@
+import type { BrokerKeeper } from "./broker-keeper.js";
+import type { ClusterSimulation } from "./cluster-simulation.js";
+import { ROCKETMQ_FLAGS } from "./rocketmq/rocketmq-plan.js";
+import { SimBroker } from "./sim-broker.js";
+
+/** Creates the founders of a run, and the machines that can join. */
+export function createBrokers({ world, network, plan, observer }: ClusterSimulation, keeper: () => BrokerKeeper): SimBroker[] {
+  const store = observer.options.tiers?.store;
+  const { racks, pace, journalBytesMax, inflightBytesMax } = plan;
+  const brokers = plan.brokers + (plan.operations?.spareBrokers ?? 0);
+  return Array.from(
+    { length: brokers },
+    (_, at) =>
+      new SimBroker({
+        world,
+        network,
+        nodeId: at + 1,
+        founders: plan.brokers,
+        brokers,
+        racks,
+        pace,
+        journalBytesMax,
+        inflightBytesMax,
+        // A group that expired would process its records again.
+        keepsGroups: plan.transactions !== undefined || plan.compaction !== undefined,
+        compactionMemoryBytes: plan.compaction?.memoryBytes,
+        listeners: (["amqp", "mqtt", "rocketmq"] as const).filter((protocol) => plan[protocol] !== undefined),
+        flags: { ...(plan.rocketmq && ROCKETMQ_FLAGS), ...plan.tiers?.flags },
+        openTierStore: store && ((process) => store.open(process)),
+        observer,
+        onDeath: (broker) => keeper().startSoon(broker),
+        onEnd: (broker, reason) => keeper().ended(broker, reason),
+      }),
+  );
+}
