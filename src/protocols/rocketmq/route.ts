@@ -1,5 +1,5 @@
 import { toQuireError } from "../../base/errors.js";
-import { topicNotFound } from "../../base/refusals.js";
+import { metadataBehind, topicNotFound } from "../../base/refusals.js";
 import type { TopicInfo } from "../../cluster/view.js";
 import { audited } from "../../routing/audited.js";
 import { createTopic } from "../../routing/topics.js";
@@ -45,6 +45,7 @@ export async function findTopic({ routing, settings }: RocketmqEdge, name: strin
     }
   }
   const topic = view.topic(name);
-  if (topic === undefined) throw topicNotFound(name);
+  // Without a controller, nobody has confirmed that the topic is missing.
+  if (topic === undefined) throw view.controller === undefined ? metadataBehind(view.self, name) : topicNotFound(name);
   return topic;
 }

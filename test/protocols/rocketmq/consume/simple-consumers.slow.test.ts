@@ -74,6 +74,13 @@ describe("a simple consumer", () => {
     }, 3));
 });
 
+it("a broker without a controller does not call a topic missing", () =>
+  onStage(async ({ scenario, consumer }) => {
+    scenario.network.faults.isolate("b1", ["b1", "b2", "b3"]);
+    await scenario.until(() => scenario.brokers[0]?.routing?.view.controller === undefined);
+    assert.equal(codeOf(await consumer(1, { topic: "missing" }).ask()), "HA_NOT_AVAILABLE");
+  }));
+
 describe("a subscription", () => {
   it("changes the filter of its group only when no live consumer uses the stored one", () =>
     onStage(async ({ scenario, topic, consumer }) => {
