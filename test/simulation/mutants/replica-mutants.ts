@@ -36,8 +36,8 @@ export const replicaMutants: readonly Mutant[] = [
   mutant("a log drops untrimmed records", ["replica/snapshots.js", "segment.endOffset <= start && ", ""]),
   mutant("the snapshot at the start of the log is deleted", [
     "replica/snapshot-plan.js",
-    "(at) => at === logStart.index || at === newestSynced",
-    "(at) => at === newestSynced",
+    "at === logStart.index || at === newestSynced",
+    "at === newestSynced",
   ]),
   leftTo(
     "test/replica",

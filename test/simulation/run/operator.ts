@@ -95,19 +95,28 @@ export class Operator {
     this.#do((quire) => quire.topic(name).update({ partitions: newPartitions }));
   }
 
-  /**
-   * Creates a topic, writes to it and deletes it. The topic tolerates the loss of all disks that may be damaged, in
-   * case that its deletion fails.
-   */
   createAndDeleteTopic(): void {
+    this.#do(this.passingTopic());
+  }
+
+  /**
+   * Returns a job that creates a topic, writes to it and deletes it. The topic tolerates the loss of all disks that may be damaged, in
+   * case that its deletion fails.
+   * @param awaitUpload makes the topic tiered, and is called after each record
+   */
+  passingTopic(awaitUpload?: () => Promise<void>): Job {
     this.#shortLivedTopics += 1;
     const name = `passing-${this.#shortLivedTopics}`;
     const { recorder, plan } = this.#options;
     const partition = `${name}/0`;
     recorder.deleted(partition);
-    this.#do(async (quire) => {
+    return async (quire) => {
       const topic = quire.topic(name, { serializer: bytes });
-      await topic.create({ partitions: 1, replicas: Math.min(plan.brokers, Math.max(3, 2 * plan.damagedDisksMax + 1)) });
+      await topic.create({
+        partitions: 1,
+        replicas: Math.min(plan.brokers, Math.max(3, 2 * plan.damagedDisksMax + 1)),
+        ...(awaitUpload && { settings: { tiered: true } }),
+      });
       for (let at = 0; at < 5; at++) {
         const value = Buffer.from(`${name}-${at}`);
         const settle = recorder.send({
@@ -122,9 +131,10 @@ export class Operator {
           ({ offset }) => settle({ kind: "acknowledged", offset, term: 0 }),
           (thrown) => settle(outcomeOf(thrown)),
         );
+        if (awaitUpload !== undefined) await awaitUpload();
       }
       await topic.delete();
-    });
+    };
   }
 
   #do(job: Job): void {
