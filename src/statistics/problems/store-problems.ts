@@ -23,7 +23,7 @@ function* damaged({ now, seen }: Findings): Iterable<Problem> {
     yield {
       kind: "STORE_DAMAGED",
       summary: `The object ${key}, with ${offsets} of ${topic}/${partition}, is missing or damaged in the store${more}`,
-      remedy: `A broker that still has the records repairs it; otherwise restore it from a version or copy of the bucket, or give up all records up to its end with \`quire topic trim ${topic} --partition ${partition} --before ${endOffset}\``,
+      remedy: `A broker that still has the records repairs it; otherwise check that tiering.store names the right store, then restore it from a version or copy of the bucket, or give up all records up to its end with \`quire topic trim ${topic} --partition ${partition} --before ${endOffset}\``,
       sinceMs: seen.since(`topic ${topic} has damaged objects`),
       topic,
     };

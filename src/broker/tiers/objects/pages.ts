@@ -13,7 +13,7 @@ export class DamagedPart extends QuireError {
 
   constructor(folder: string, part: StoredPart, problem: string) {
     const [file, { startOffset, endOffset }] = [keyOf(folder, part.name), part];
-    const remedy = `a broker that still has them repairs it; otherwise restore the object, or continue at offset ${endOffset}`;
+    const remedy = `a broker that still has them repairs it; otherwise check tiering.store, restore the object, or continue at offset ${endOffset}`;
     super("STORE_DAMAGED", `the object ${file}, with the offsets from ${startOffset} to before ${endOffset}, ${problem}; ${remedy}`, { details: { file } });
     this.part = part;
   }
