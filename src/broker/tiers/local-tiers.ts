@@ -51,6 +51,7 @@ export class LocalTiers {
       reader: this.reader,
       folderOf: (replica) => this.#folderOf(replica),
       suspect: (replica, part) => this.#replicas.get(replica)?.leader?.suspect(part),
+      checkPlace: () => this.keeper.claim.checkPlace(),
       follow: (replica) => this.#readOnlyOf(replica)?.follow(),
     };
   }

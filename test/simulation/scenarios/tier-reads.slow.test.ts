@@ -79,6 +79,21 @@ test("damage stops a reader at its block, and is reported until the object is re
     assert.deepEqual(await valuesOf(topic), numbers(30));
   }));
 
+test("a store at the wrong place counts as unavailable, not as damaged", () =>
+  onTierStage(async ({ scenario, store, topic, fill, offloaded, state }) => {
+    await fill(20);
+    await offloaded(10);
+    await scenario.sleep(5_000);
+    const objects = [...store.objects];
+    store.objects.clear();
+    await scenario.sleep(11_000);
+    const history = valuesOf(topic);
+    await scenario.sleep(2_000);
+    assert.deepEqual(state().damaged, []);
+    for (const [key, content] of objects) store.objects.set(key, content);
+    assert.deepEqual(await history, numbers(20));
+  }));
+
 test("aborted records stay hidden after the state has forgotten them", () =>
   onTierStage(async ({ scenario, process, topic, queue, fill, offloaded, state, replicaOn }) => {
     const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});

@@ -38,6 +38,12 @@ export class HeldClaim implements StoreClaim {
     throw new QuireError(isExpected ? "CANCELLED" : "STORE_UNAVAILABLE", refusalOf(standing));
   }
 
+  /** @throws QuireError STORE_UNAVAILABLE if the store lacks the cluster's claim */
+  async checkPlace(): Promise<void> {
+    const standing = await this.standing();
+    if (standing.kind === "elsewhere") throw new QuireError("STORE_UNAVAILABLE", refusalOf(standing));
+  }
+
   /** @throws QuireError STORE_UNAVAILABLE */
   async standing(): Promise<Standing> {
     const { clock, metadata } = this.#services;

@@ -17,6 +17,8 @@ export interface HistoryParts {
   /** @throws QuireError if the partition is unknown */
   readonly folderOf: (replica: Replica) => string;
   readonly suspect: (replica: Replica, part: StoredPart) => void;
+  /** @throws QuireError STORE_UNAVAILABLE if this broker's store is not the cluster's, so that every object seems missing */
+  readonly checkPlace?: () => Promise<void>;
   /** Lets a read-only topic learn what the owner of the store has deleted. */
   readonly follow?: (replica: Replica) => Promise<void> | undefined;
 }
@@ -116,6 +118,7 @@ export class TieredHistory implements History {
         await this.#replica.readIndex();
         await this.#parts.follow?.(this.#replica);
         if (storedParts(this.#replica)[0] !== oldest) continue;
+        await this.#parts.checkPlace?.();
         this.#parts.suspect(this.#replica, thrown.part);
         throw thrown;
       }
