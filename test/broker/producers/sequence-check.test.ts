@@ -61,7 +61,7 @@ class Partition {
       producerEpoch: (id) => this.epochs.get(id),
       settings: { producers: { expireMs: EXPIRE_MS, perPartitionMax: this.#producersMax } },
     };
-    this.leading = new SequenceCheck({ name: "t/0", isLed: true, replica: { log, propose }, states: this.state }, services);
+    this.leading = new SequenceCheck({ name: "t/0", isLed: true, replica: { log, propose, machine: this.state }, states: this.state }, services);
     return this.leading;
   }
 
