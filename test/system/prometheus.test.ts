@@ -1,12 +1,19 @@
 import assert from "node:assert/strict";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import kafkajs from "kafkajs";
+import { systemClock } from "../../src/base/system-ports.js";
+import { systemPorts } from "../../src/node/broker-ports.js";
+import { MessageType } from "../../src/protocols/rocketmq/messages.js";
 import { ruleExpressions } from "../deploy/alert-scenario.js";
 import { dashboardQueries } from "../deploy/dashboard.js";
 import { metricsIn } from "../deploy/metric-names.js";
 import { withoutPrometheus } from "../deploy/promtool.js";
 import { InProcessCluster } from "../support/in-process-cluster.js";
+import { RawClient } from "../support/rocketmq/raw-client.js";
 import { PrometheusServer } from "./prometheus-server.js";
 import { SpawnedBroker } from "./spawned-broker.js";
 import { until } from "./test-cluster.js";
@@ -20,7 +27,10 @@ const EXPIRY = "quire_certificate_expiry_timestamp_seconds";
 async function load(cluster: InProcessCluster): Promise<() => Promise<void>> {
   const quire = await cluster.connect();
   const orders = quire.topic<string>("orders");
-  await orders.create({ partitions: 3 });
+  await orders.create({ partitions: 3, settings: { tiered: true } });
+  const producer = new RawClient(systemPorts.dial(cluster.rocketmqAddresses[0] ?? "", {}), systemClock);
+  const half = { topic: { name: "orders" }, body: Buffer.from("x"), systemProperties: { messageId: "open", messageType: MessageType.TRANSACTION } };
+  await producer.ok("SendMessage", { messages: [half] }).finally(() => producer.close());
   const consumer = await orders.consume("billing", () => {});
   const worker = await orders.work("mailer", () => {}, { concurrency: 100 });
   const kafka = new kafkajs.Kafka({ brokers: [...cluster.kafkaAddresses], logLevel: kafkajs.logLevel.NOTHING, retry: { retries: 20, maxRetryTime: 1_000 } });
@@ -65,7 +75,9 @@ async function untilEmpty(what: string, list: () => Promise<string[]>): Promise<
 }
 
 test("Prometheus watches a cluster with the files of deploy", { skip: withoutPrometheus }, async (context) => {
-  await using cluster = await InProcessCluster.start({ http: true, kafka: true });
+  const store = await mkdtemp(join(tmpdir(), "quire-store-"));
+  context.after(() => rm(store, { recursive: true, maxRetries: 3 }));
+  await using cluster = await InProcessCluster.start({ http: true, kafka: true, rocketmq: true, flags: ["--tiering-store", store] });
   await using killed = await SpawnedBroker.replace(cluster, 2);
   await using prometheus = await PrometheusServer.start(cluster.folder, cluster.httpAddresses);
   const stopLoad = await load(cluster);

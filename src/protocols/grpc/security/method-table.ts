@@ -181,7 +181,8 @@ const OperationsService = {
   ListMoves: { needs: ({ topic }) => [toListMoves(topic)] },
   CancelMoves: { ...altersCluster, change: whole },
   ThrottleMoves: { ...altersCluster, change: whole },
-  DescribeStore: altersCluster,
+  // It changes nothing, but shows the topics of other clusters.
+  DescribeStore: { ...altersCluster, change: whole },
   TakeOverStore: { ...altersCluster, change: whole },
   AttachTopic: { ...altersCluster, change: whole },
 } satisfies ServiceRows<services.OperationsService>;
