@@ -20,9 +20,11 @@ export function subscriptionsByPolling(poll: Poll): Pick<Client, "subscribe" | "
     async subscribeGreedily(records): Promise<Subscription> {
       await poll(0, { waits: false });
       const asked = Array.from({ length: records }, () => valueAt(0));
-      // `next` reports the first failure, and nobody waits for the others.
-      for (const value of asked) value.catch(() => undefined);
-      return { next: () => asked.shift() ?? valueAt(0) };
+      // A broker may serve these requests in any order, so `next` reports a failure only after all values.
+      const sorted = Promise.allSettled(asked).then((ended) =>
+        ["fulfilled", "rejected"].flatMap((status) => asked.filter((_, at) => ended[at]?.status === status)),
+      );
+      return { next: async () => (await sorted).shift() ?? valueAt(0) };
     },
   };
 }
