@@ -180,11 +180,9 @@ export class AppliedState implements Offloading {
   }
 
   #cutBefore(start: Offset): void {
-    const { machine, log } = this.#options;
-    const needed = machine.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY;
-    // After stored records, even segments without records wait for their upload, because readers go from one log index to the next.
-    const before = machine.storedThrough?.() ? start : offset(Math.max(start, log.startOffset));
-    this.#snapshots.cutBefore(before, logIndex(Math.min(this.appliedIndex, needed - 1)));
+    const needed = this.#options.machine.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY;
+    // A log that begins after `start` continues a store. Even its segments without records wait for their upload, because readers go from index to index.
+    this.#snapshots.cutBefore(start, logIndex(Math.min(this.appliedIndex, needed - 1)));
   }
 
   #saveSnapshot(): void {

@@ -19,6 +19,8 @@ export interface StoreClaim {
   generation(): Promise<number>;
   /** Whether this broker has found the claim in its store. Otherwise it cannot read what others upload, and must keep its segments. */
   isRightStore(): boolean;
+  /** Ends the claim of a generation for all brokers that hold it, until an operator takes the store over. Returns the advice for the operator. */
+  dispute(generation: number): Promise<string>;
 }
 
 export interface TierSettings {

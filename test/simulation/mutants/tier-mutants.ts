@@ -19,8 +19,8 @@ export const tierMutants: readonly Mutant[] = [
   mutant("local retention does not wait for the upload", [APPLIED, "Math.min(through, stored)", "Math.min(through, this.appliedIndex)"]),
   inScenario("faults", "segments without records are dropped before their upload", [
     APPLIED,
-    "machine.storedThrough?.() ? start : offset(Math.max(start, log.startOffset))",
-    "offset(Math.max(start, log.startOffset))",
+    "this.#snapshots.cutBefore(start,",
+    "this.#snapshots.cutBefore(Math.max(start, this.#options.log.startOffset),",
   ]),
   // 2. The log decides.
   mutant("names have neither an end nor a number", [WRITER, "this.#writes++", "0"], ["broker/tiers/objects/object-names.js", "padded(last)", "padded(first)"]),
@@ -31,6 +31,7 @@ export const tierMutants: readonly Mutant[] = [
     "this.#drop(needs)",
     "this.#drop(needs).then(() => Promise.all(this.#garbage.map((name) => this.#writer.delete(name))))",
   ]),
+  inScenario("forks", "a copy of a cluster takes newer objects for orphans", ["broker/tiers/upload/tier-leader.js", "checkForFork(this.#writer)", "undefined"]),
   mutant("orphans stay in the store", [ORPHANS, "writer.delete(name)", "undefined"]),
   mutant("the objects of a deleted topic stay in the store", ["broker/tiers/owner/topic-purge.js", "this.#empty(topicId, folder)", "0"]),
   // 4. Retention may overtake a round.

@@ -9,6 +9,9 @@ import type { TierServices } from "../upload/tier-services.js";
 /** A listing of the claims allows changes for this long after its request. It is no setting, because all clusters must agree on it. */
 export const LEASE_MS = 10_000;
 
+/** The cluster id in a claim that nobody holds. Such a claim ends the one before it, which two copies of a cluster have used. */
+export const DISPUTED = "copy";
+
 export interface OwnerServices extends Pick<TierServices, "store" | "settings" | "view" | "clock" | "logger"> {
   readonly metadata: StoreMetadata;
   /** The ids that this cluster had before recoveries. */
@@ -50,6 +53,9 @@ export function refusalOf(standing: Exclude<Standing, { kind: "owner" }>): strin
   const takeOver = "run quire restore --attach --take-over";
   if (standing.kind === "unclaimed")
     return "the controller has not claimed the store yet; check that all brokers have the same tiering.store, and may write there";
+  if (standing.kind === "foreign" && standing.clusterId === DISPUTED) {
+    return `a copy or an older state of this cluster's data folders has used the store; stop all copies but one, delete there the topics that are behind the store, and ${takeOver}`;
+  }
   if (standing.kind === "foreign") {
     return `the store belongs to cluster ${standing.clusterId}; give each cluster its own tiering.store, or, if that cluster is lost, ${takeOver}`;
   }

@@ -1,7 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
 import type { StoreClaim } from "../tiers-port.js";
 import { RetriedTask } from "../upload/retried-task.js";
-import { LEASE_MS, listClaims, type OwnerServices, refusalOf, type Standing, standingOf } from "./claims.js";
+import { claimKey, DISPUTED, LEASE_MS, listClaims, type OwnerServices, refusalOf, type Standing, standingOf } from "./claims.js";
 
 interface Check {
   readonly standing: Standing;
@@ -36,6 +36,13 @@ export class HeldClaim implements StoreClaim {
     // The first upload of a cluster always waits a moment for the controller, which is not worth a report.
     const isExpected = standing.kind === "unclaimed" && nowMs < this.#unclaimedSinceMs + LEASE_MS;
     throw new QuireError(isExpected ? "CANCELLED" : "STORE_UNAVAILABLE", refusalOf(standing));
+  }
+
+  async dispute(generation: number): Promise<string> {
+    const advice = refusalOf({ kind: "foreign", clusterId: DISPUTED });
+    await this.#services.store.put(claimKey({ generation: generation + 1, clusterId: DISPUTED, token: "0" }), Buffer.from(`${advice}\n`));
+    this.#last = undefined;
+    return advice;
   }
 
   /** @throws QuireError STORE_UNAVAILABLE if the store lacks the cluster's claim */

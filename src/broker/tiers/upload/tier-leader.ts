@@ -6,6 +6,7 @@ import { DamagedPart } from "../objects/pages.js";
 import type { StoredPart } from "../state/stored-part.js";
 import { type TierReport, tierLimits } from "../tiers-port.js";
 import { collectOrphans } from "./collect-orphans.js";
+import { checkForFork } from "./fork-check.js";
 import { hasEntriesOf, isIntact } from "./repair.js";
 import { RetriedTask } from "./retried-task.js";
 import { Rounds } from "./rounds.js";
@@ -15,6 +16,8 @@ import { UploadLag } from "./upload-lag.js";
 
 /** Without failures, orphans are collected this many times less often. Only a very late write leaves one then. */
 const QUIET_FACTOR = 24;
+/** A partition that uploads looks for the manifests of a copy this often. */
+const FORK_CHECK_MS = 60_000;
 const RECHECK_MS = { min: 1_000, max: 600_000 } as const;
 
 /** The work on the store for one partition, during one term of its leader. */
@@ -31,6 +34,7 @@ export class TierLeader {
   #expired = 0;
   #collectMs: number;
   #isCollecting = false;
+  #forkCheckMs: number | undefined;
   #recheck = { atMs: 0, pauseMs: RECHECK_MS.min as number };
 
   constructor(tiered: TieredPartition, topic: TopicInfo, partition: number) {
@@ -76,10 +80,16 @@ export class TierLeader {
     this.#expired = expired;
     const isDue = this.#lag.isDue(topic, expired) || this.#rounds.isUnfinished;
     void this.#task.run(async () => {
+      if (this.#forkCheckMs === undefined || (isDue && this.#writer.services.clock.monotonicMs() >= this.#forkCheckMs)) await this.#checkForFork();
       await this.#check();
       if (isDue) await this.#runRound();
       await this.#beginCollection();
     });
+  }
+
+  async #checkForFork(): Promise<void> {
+    await checkForFork(this.#writer);
+    this.#forkCheckMs = this.#writer.services.clock.monotonicMs() + FORK_CHECK_MS;
   }
 
   async #runRound(): Promise<void> {
@@ -146,6 +156,7 @@ export class TierLeader {
   async #beginCollection(): Promise<void> {
     const { clock, settings, logger } = this.#writer.services;
     if (this.#isCollecting || this.#rounds.isUnfinished || clock.monotonicMs() < this.#collectMs) return;
+    await this.#checkForFork();
     const before = await this.#writer.nextId();
     const at = { topic: this.#topic.name, partition: this.#partition };
     this.#isCollecting = true;
