@@ -3,7 +3,7 @@ import { hideBin } from "yargs/helpers";
 import { BUG_SEEDS } from "../../test/simulation/run/bug-seeds.js";
 import { ClusterSimulation } from "../../test/simulation/run/cluster-simulation.js";
 import { runSeeds, seedsFrom } from "./run-seeds.js";
-import { type Mode, reportOf, summaryOf } from "./seed-report.js";
+import { CLIENTS, type Mode, reportOf, summaryOf, WORKLOADS } from "./seed-report.js";
 
 const HELP = `Runs whole clusters with their clients in simulated time. A seed determines everything that happens in a run.
 
@@ -48,92 +48,37 @@ const options = await yargs(hideBin(process.argv))
   })
   .example("$0 --seed 42", "repeat one run")
   .example("$0 --seeds 1..500 --minutes 5 --processes 2", "run many seeds")
-  .check(
-    ({ queues, transactions, compaction, amqp, mqtt, rocketmq, jobs }) =>
-      [queues, transactions, compaction, amqp, mqtt, rocketmq, jobs].filter(Boolean).length <= 1 ||
-      "use one of --queues, --transactions, --compaction, --amqp, --mqtt, --rocketmq and --jobs",
-  )
+  .check((given) => CLIENTS.filter((name) => given[name]).length <= 1 || `use only one of ${CLIENTS.map((name) => `--${name}`).join(", ")}`)
   .strict()
   .version(false)
   .parseAsync();
+
+const { minutes, pace, brokers, processes } = options;
+const plan = { minutes, pace, brokers, ...Object.fromEntries(WORKLOADS.map((name) => [name, options[name]])) };
 
 if (options.seed !== undefined) await repeatRun(options.seed);
 else await runMany([...new Set(options.seeds.split(",").flatMap(seedsOf))]);
 
 async function repeatRun(seed: number): Promise<void> {
-  const { minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, rocketmq, jobs, operations, tiers } = options;
-  const mode = options.mode === "both" ? modeOf(seed) : options.mode;
-  const outcome = await new ClusterSimulation({
-    seed,
-    mode,
-    minutes,
-    pace,
-    brokers,
-    queues,
-    transactions,
-    compaction,
-    amqp,
-    mqtt,
-    rocketmq,
-    jobs,
-    operations,
-    tiers,
-    linesMax: Math.max(0, options.lines),
-  }).run();
+  const mode = modeOf(seed);
+  const outcome = await new ClusterSimulation({ ...plan, seed, mode, linesMax: Math.max(0, options.lines) }).run();
   for (const line of outcome.lines) console.log(line);
   console.log(`seed ${seed}, ${mode} the promise, trace hash ${outcome.hash}`);
   console.log(summaryOf({ seeds: 1, tally: outcome.tally, violations: outcome.violation === undefined ? 0 : 1 }));
   if (outcome.violation === undefined) return;
-  console.error(
-    reportOf({
-      seed,
-      mode,
-      minutes,
-      pace,
-      brokers,
-      queues,
-      transactions,
-      compaction,
-      amqp,
-      mqtt,
-      rocketmq,
-      jobs,
-      operations,
-      tiers,
-      report: outcome.violation.report(),
-    }),
-  );
+  console.error(reportOf({ ...plan, seed, mode, report: outcome.violation.report() }));
   process.exitCode = 1;
 }
 
 async function runMany(seeds: readonly number[]): Promise<void> {
-  const { mode, minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, rocketmq, jobs, operations, tiers, processes } = options;
-  const total = await runSeeds(
-    {
-      seeds,
-      processes,
-      minutes,
-      pace,
-      brokers,
-      queues,
-      transactions,
-      compaction,
-      amqp,
-      mqtt,
-      rocketmq,
-      jobs,
-      operations,
-      tiers,
-      mode: mode === "both" ? modeOf : () => mode,
-    },
-    (failure) => console.error(`${reportOf(failure)}\n`),
-  );
+  const total = await runSeeds({ ...plan, seeds, processes, mode: modeOf }, (failure) => console.error(`${reportOf(failure)}\n`));
   console.log(summaryOf(total));
   if (total.violations > 0) process.exitCode = 1;
 }
 
-/** Every third seed has faults beyond those that the cluster must survive. */
+/** With `--mode both`, every third seed has faults beyond those that the cluster must survive. */
 function modeOf(seed: number): Mode {
+  if (options.mode !== "both") return options.mode;
   return seed % 3 === 0 ? "beyond" : "within";
 }
 

@@ -1,29 +1,18 @@
 import { fileURLToPath } from "node:url";
 import { WorkerProcess } from "../../src/bench/workers/worker-process.js";
 import { showProgressBar } from "../../src/cli/output/progress-bar.js";
+import type { PlanOptions } from "../../test/simulation/run/plan.js";
 import { addTally, emptyTally } from "../../test/simulation/run/tally.js";
 import type { Failure, Mode, Total } from "./seed-report.js";
 import type { SeedCalls, Task } from "./worker.js";
 
 const WORKER = fileURLToPath(new URL("./worker.js", import.meta.url));
 
-export interface SeedsOptions {
+export interface SeedsOptions extends Omit<PlanOptions, "mode"> {
   /** They start in this order. */
   readonly seeds: readonly number[];
   readonly processes: number;
-  readonly minutes: number;
   readonly mode: (seed: number) => Mode;
-  readonly pace?: number | undefined;
-  readonly brokers?: number | undefined;
-  readonly queues?: boolean | undefined;
-  readonly transactions?: boolean | undefined;
-  readonly compaction?: boolean | undefined;
-  readonly amqp?: boolean | undefined;
-  readonly mqtt?: boolean | undefined;
-  readonly rocketmq?: boolean | undefined;
-  readonly jobs?: boolean | undefined;
-  readonly operations?: boolean | undefined;
-  readonly tiers?: boolean | undefined;
   /** Whether to start no more seeds after a violation. */
   readonly stopAtFirst?: boolean;
   /** Path of the program that runs the seeds. Default: `worker.js` of this build. */
@@ -34,25 +23,7 @@ export const seedsFrom = (first: number, count: number): number[] => Array.from(
 
 /** Runs seeds in `processes` processes. Calls `onFailure` for each violation. */
 export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failure) => void): Promise<Total> {
-  const {
-    seeds,
-    processes,
-    minutes,
-    mode,
-    pace,
-    brokers,
-    queues,
-    transactions,
-    compaction,
-    amqp,
-    mqtt,
-    rocketmq,
-    jobs,
-    operations,
-    tiers,
-    stopAtFirst = false,
-    worker = WORKER,
-  } = options;
+  const { seeds, processes, mode, stopAtFirst = false, worker = WORKER, ...plan } = options;
   const startMs = performance.now();
   const tally = emptyTally();
   const progress = showProgressBar("seeds");
@@ -63,7 +34,7 @@ export async function runSeeds(options: SeedsOptions, onFailure: (failure: Failu
     try {
       for (const seed of unstarted) {
         if (stopAtFirst && violations > 0) return;
-        const task: Task = { seed, mode: mode(seed), minutes, pace, brokers, queues, transactions, compaction, amqp, mqtt, rocketmq, jobs, operations, tiers };
+        const task: Task = { ...plan, seed, mode: mode(seed) };
         const answer = await child.call("run", task);
         done += 1;
         addTally(tally, answer.tally);

@@ -40,8 +40,9 @@ export interface Failure extends PlanOptions {
   readonly report: string;
 }
 
-/** The options of `npm run sim` that select the clients. */
-export const WORKLOADS = ["queues", "transactions", "compaction", "amqp", "mqtt", "rocketmq", "jobs", "operations", "tiers"] as const;
+/** The options of `npm run sim` that select the clients. They exclude each other. */
+export const CLIENTS = ["queues", "transactions", "compaction", "amqp", "mqtt", "rocketmq", "jobs"] as const;
+export const WORKLOADS = [...CLIENTS, "operations", "tiers"] as const;
 
 export function reportOf({ seed, mode, minutes, pace, brokers, report, ...options }: Failure): string {
   const workloads = WORKLOADS.map((name) => (options[name] === true ? ` --${name}` : "")).join("");
