@@ -1,26 +1,44 @@
+import { DEFAULT_MQTT_TOPIC } from "../../../../src/base/mqtt/mapping.js";
 import { QuireError } from "../../../../src/client/index.js";
 import type { ClusterSimulation } from "../cluster-simulation.js";
-import type { TopicPlan } from "../plan.js";
+import { MAPPED } from "../mqtt/mqtt-plan.js";
+import type { Plan } from "../plan.js";
 import { type ClientLife, SimClient } from "../sim-client.js";
 import type { TierObserver } from "./tier-observer.js";
+
+const RETRY_MS = 300;
+
+/** The topics that the clients of other protocols create, without tiering. */
+const protocolTopics = ({ amqp, mqtt }: Plan): string[] =>
+  mqtt === undefined ? (amqp?.queues.map(({ name }) => name) ?? []) : [DEFAULT_MQTT_TOPIC, MAPPED.topic];
 
 /** Returns a client that turns tiering off and on, and creates and deletes tiered topics. Its operations may fail. */
 export function tierOperator({ world, network, plan, addresses, operator }: ClusterSimulation, observer: TierObserver): SimClient {
   const random = world.random("tier operator");
+  const topics = [...plan.topics.map(({ name }) => name), ...protocolTopics(plan)];
+  const untiered = new Set(protocolTopics(plan));
+  const logFailure = (thrown: unknown): void => {
+    if (!(thrown instanceof QuireError)) throw thrown;
+    world.log("tiers", `operation fails: ${thrown.reason}: ${thrown.message}`);
+  };
+  const startTiering = async ({ quire }: ClientLife, name: string): Promise<void> => {
+    await quire.topic(name).update({ settings: { localRetentionMs: 1_000, segmentAgeMs: 1_000 } });
+    untiered.delete(name);
+    observer.count("topics of other protocols");
+  };
   const switchTiering = async ({ quire }: ClientLife): Promise<void> => {
     const settings = random.oneIn(4) ? { tiered: false } : { tiered: true, localRetentionMs: random.oneIn(5) ? 0 : 1_000 };
-    await quire.topic((random.pick(plan.topics) as TopicPlan).name).update({ settings });
+    await quire.topic(random.pick(topics) as string).update({ settings });
     observer.count(settings.tiered ? "times turned on" : "times turned off");
   };
   const createAndDelete = ({ quire, pause }: ClientLife): Promise<unknown> => operator.passingTopic(() => pause(random.between(0, 1_200)))(quire);
   const work = async (life: ClientLife): Promise<void> => {
+    for (; life.isOn() && untiered.size > 0; await life.pause(RETRY_MS))
+      await Promise.all([...untiered].map((name) => startTiering(life, name).catch(logFailure)));
     while (life.isOn()) {
       await life.pause(random.between(0, 2 * (plan.tiers?.changeMs ?? 0)));
       if (!life.isOn() || !operator.isReady) continue;
-      await (random.oneIn(4) ? createAndDelete : switchTiering)(life).catch((thrown: unknown) => {
-        if (!(thrown instanceof QuireError)) throw thrown;
-        world.log("tiers", `operation fails: ${thrown.reason}: ${thrown.message}`);
-      });
+      await (random.oneIn(4) ? createAndDelete : switchTiering)(life).catch(logFailure);
     }
   };
   return new SimClient({ world, network, name: "tiers", brokers: addresses, connect: { adminTimeoutMs: 15_000, deliveryTimeoutMs: 15_000 }, work });
