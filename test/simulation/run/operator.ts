@@ -96,7 +96,7 @@ export class Operator {
   }
 
   createAndDeleteTopic(): void {
-    this.#do(this.passingTopic());
+    this.#do(this.passingTopic(this.client.name));
   }
 
   /**
@@ -104,7 +104,7 @@ export class Operator {
    * case that its deletion fails.
    * @param awaitUpload makes the topic tiered, and is called after each record
    */
-  passingTopic(awaitUpload?: () => Promise<void>): Job {
+  passingTopic(client: string, awaitUpload?: () => Promise<void>): Job {
     this.#shortLivedTopics += 1;
     const name = `passing-${this.#shortLivedTopics}`;
     const { recorder, plan } = this.#options;
@@ -120,7 +120,7 @@ export class Operator {
       for (let at = 0; at < 5; at++) {
         const value = Buffer.from(`${name}-${at}`);
         const settle = recorder.send({
-          client: "operator",
+          client,
           partition,
           value: value.toString(),
           digest: digestOf("", value),

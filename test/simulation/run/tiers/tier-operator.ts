@@ -6,6 +6,7 @@ import type { Plan } from "../plan.js";
 import { type ClientLife, SimClient } from "../sim-client.js";
 import type { TierObserver } from "./tier-observer.js";
 
+const NAME = "tiers";
 const RETRY_MS = 300;
 
 /** The topics that the clients of other protocols create, without tiering. */
@@ -13,13 +14,13 @@ const protocolTopics = ({ amqp, mqtt }: Plan): string[] =>
   mqtt === undefined ? (amqp?.queues.map(({ name }) => name) ?? []) : [DEFAULT_MQTT_TOPIC, MAPPED.topic];
 
 /** Returns a client that turns tiering off and on, and creates and deletes tiered topics. Its operations may fail. */
-export function tierOperator({ world, network, plan, addresses, operator }: ClusterSimulation, observer: TierObserver): SimClient {
+export function tierOperator({ world, network, plan, addresses, operator, recorder }: ClusterSimulation, observer: TierObserver): SimClient {
   const random = world.random("tier operator");
   const topics = [...plan.topics.map(({ name }) => name), ...protocolTopics(plan)];
   const untiered = new Set(protocolTopics(plan));
   const logFailure = (thrown: unknown): void => {
     if (!(thrown instanceof QuireError)) throw thrown;
-    world.log("tiers", `operation fails: ${thrown.reason}: ${thrown.message}`);
+    world.log(NAME, `operation fails: ${thrown.reason}: ${thrown.message}`);
   };
   const startTiering = async ({ quire }: ClientLife, name: string): Promise<void> => {
     await quire.topic(name).update({ settings: { localRetentionMs: 1_000, segmentAgeMs: 1_000 } });
@@ -31,8 +32,9 @@ export function tierOperator({ world, network, plan, addresses, operator }: Clus
     await quire.topic(random.pick(topics) as string).update({ settings });
     observer.count(settings.tiered ? "times turned on" : "times turned off");
   };
-  const createAndDelete = ({ quire, pause }: ClientLife): Promise<unknown> => operator.passingTopic(() => pause(random.between(0, 1_200)))(quire);
+  const createAndDelete = ({ quire, pause }: ClientLife): Promise<unknown> => operator.passingTopic(NAME, () => pause(random.between(0, 1_200)))(quire);
   const work = async (life: ClientLife): Promise<void> => {
+    life.process.onDeath(() => recorder.clientDied(NAME));
     for (; life.isOn() && untiered.size > 0; await life.pause(RETRY_MS))
       await Promise.all([...untiered].map((name) => startTiering(life, name).catch(logFailure)));
     while (life.isOn()) {
@@ -41,5 +43,5 @@ export function tierOperator({ world, network, plan, addresses, operator }: Clus
       await (random.oneIn(4) ? createAndDelete : switchTiering)(life).catch(logFailure);
     }
   };
-  return new SimClient({ world, network, name: "tiers", brokers: addresses, connect: { adminTimeoutMs: 15_000, deliveryTimeoutMs: 15_000 }, work });
+  return new SimClient({ world, network, name: NAME, brokers: addresses, connect: { adminTimeoutMs: 15_000, deliveryTimeoutMs: 15_000 }, work });
 }
