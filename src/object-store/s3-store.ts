@@ -27,6 +27,7 @@ interface Call<Result> extends S3Request {
   readonly verb: Verb;
   readonly key: string;
   readonly bytes: number | undefined;
+  readonly into?: Buffer | undefined;
   /** @throws S3Refusal */
   readonly resultOf: (answer: HttpAnswer) => Result;
 }
@@ -54,7 +55,7 @@ export class S3Store implements Store {
     await this.#call({ verb: "write", key, bytes: body.length, method: "PUT", path, headers: await checksumHeader(body), body, resultOf: checked });
   }
 
-  async get(key: string, range?: ByteRange): Promise<Buffer | undefined> {
+  async get(key: string, range?: ByteRange, into?: Buffer): Promise<Buffer | undefined> {
     // HTTP has no empty range.
     const headers = range === undefined ? {} : { range: `bytes=${range.from}-${Math.max(range.from, range.to - 1)}` };
     const resultOf = (answer: HttpAnswer): Buffer | undefined => {
@@ -64,7 +65,7 @@ export class S3Store implements Store {
       this.ignoresRanges ||= answer.status === 200 && content.length < answer.body.length;
       return content;
     };
-    return await this.#call({ verb: "read", key, bytes: range && range.to - range.from, method: "GET", path: this.#path(key), headers, resultOf });
+    return await this.#call({ verb: "read", key, bytes: range && range.to - range.from, method: "GET", path: this.#path(key), headers, into, resultOf });
   }
 
   /** Each page has its own attempts, so that a service that throttles cannot keep a long listing from ending. */
@@ -131,11 +132,11 @@ export class S3Store implements Store {
   }
 
   async #send(call: Call<unknown>, keys: Keys, outer: AbortSignal): Promise<HttpAnswer> {
-    const { method, body } = call;
+    const { method, body, into } = call;
     const { silenceMs, attemptMs } = this.#options.use.limitsOf(call.verb, call.bytes);
     const { url, headers } = await signed(this.#options, call, keys);
     if (body !== undefined) headers["content-type"] = "application/octet-stream";
-    const answer = await within(this.#ports.clock, attemptMs, outer, (signal) => this.#ports.send({ method, url, headers, body, silenceMs, signal }));
+    const answer = await within(this.#ports.clock, attemptMs, outer, (signal) => this.#ports.send({ method, url, headers, body, into, silenceMs, signal }));
     this.#hasAnswered = true;
     return answer;
   }

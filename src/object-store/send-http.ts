@@ -8,6 +8,8 @@ export interface HttpRequest {
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: Buffer | undefined;
+  /** Takes the body of the answer if it is large enough. */
+  readonly into?: Buffer | undefined;
   readonly silenceMs: number;
   readonly signal: AbortSignal;
 }
@@ -21,7 +23,7 @@ export interface HttpAnswer {
 const BODY_BYTES_MAX = 2 ** 30;
 
 /** Unlike `fetch`, this does not copy an upload, and copies an answer once. It follows no redirect, and rejects a body that is cut short. */
-export function sendHttp({ method, url, headers, body, silenceMs, signal }: HttpRequest): Promise<HttpAnswer> {
+export function sendHttp({ method, url, headers, body, into, silenceMs, signal }: HttpRequest): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
     const request = (url.startsWith("https:") ? https : http).request(url, { method, headers, signal, timeout: silenceMs });
     const fail = (error: unknown): void => {
@@ -31,7 +33,7 @@ export function sendHttp({ method, url, headers, body, silenceMs, signal }: Http
     // The option covers the time to connect. This call also covers a connection that is used again.
     request.setTimeout(silenceMs, () => fail(noAnswer(silenceMs)));
     request.on("error", fail).on("response", (response) => {
-      bodyOf(response).then((content) => {
+      bodyOf(response, into).then((content) => {
         resolve({ status: response.statusCode as number, headers: response.headers, body: content });
         // A service may refuse an upload before its end, and read no further.
         if (!request.writableFinished) request.destroy();
@@ -46,10 +48,11 @@ export function sendHttp({ method, url, headers, body, silenceMs, signal }: Http
   });
 }
 
-function bodyOf(response: IncomingMessage): Promise<Buffer> {
+function bodyOf(response: IncomingMessage, into: Buffer | undefined): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const announced = Number(response.headers["content-length"]);
-    const whole = announced <= BODY_BYTES_MAX ? Buffer.allocUnsafeSlow(announced) : undefined;
+    const given = into !== undefined && announced <= into.length ? into : undefined;
+    const whole = given ?? (announced <= BODY_BYTES_MAX ? Buffer.allocUnsafeSlow(announced) : undefined);
     const chunks: Buffer[] = [];
     let bytes = 0;
     response.on("data", (chunk: Buffer) => {

@@ -23,8 +23,8 @@ export interface Store {
   readonly ignoresRanges?: boolean;
   /** Creates or replaces a file. It appears whole or not at all, and is durable when the call resolves. */
   put(key: string, content: Buffer): Promise<void>;
-  /** Returns undefined for a missing file, and fewer bytes if the file ends before `range.to`. */
-  get(key: string, range?: ByteRange): Promise<Buffer | undefined>;
+  /** Returns undefined for a missing file, and fewer bytes if the file ends before `range.to`. The result may be a part of `into`. */
+  get(key: string, range?: ByteRange, into?: Buffer): Promise<Buffer | undefined>;
   /** Lists the files in and below a folder, in any order. Listed files may be deleted meanwhile. */
   pages(folder: string): AsyncIterable<StoredFile[]>;
   /** Returns all files in and below a folder, sorted by key. */

@@ -1,4 +1,3 @@
-import { Slots } from "../../base/algorithms/slots.js";
 import { QuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -12,9 +11,10 @@ import { ObjectReader } from "./read/object-reader.js";
 import type { History } from "./state/history-of.js";
 import { TierState } from "./state/tier-state.js";
 import { StoreKeeper } from "./store-keeper.js";
-import { type TierReport, tierLimits } from "./tiers-port.js";
+import type { TierReport } from "./tiers-port.js";
 import type { TierServices } from "./upload/tier-services.js";
 import { TieredReplica } from "./upload/tiered-replica.js";
+import { Transfers } from "./upload/transfers.js";
 
 export interface LocalTiersOptions extends OwnerServices, Omit<TierServices, "claim" | "pages" | "transfers" | "stopped"> {
   readonly replicas: () => Iterable<Replica>;
@@ -42,7 +42,7 @@ export class LocalTiers {
       ...options,
       claim: this.keeper.claim,
       pages: new Pages(options.store),
-      transfers: new Slots(tierLimits.transfers),
+      transfers: new Transfers(options.clock),
       stopped: this.#stopped.signal,
     };
     this.reader = new ObjectReader(options.store, options.settings.cacheBytes, options.clock);
@@ -94,6 +94,7 @@ export class LocalTiers {
     // After a restart, the view has the settings of an old snapshot until it is ready.
     if (!view.ready) return;
     this.keeper.tick();
+    this.services.transfers.releaseIdle();
     for (const replica of replicas()) {
       const found = view.partitionOf(replica.replicaSetId);
       if (found === undefined || replica.failure !== undefined) continue;

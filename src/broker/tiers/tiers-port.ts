@@ -4,8 +4,8 @@ import { KIB, MIB } from "../../base/limits.js";
 export interface TierStore {
   /** Resolves when the store has confirmed the whole content with its checksum. @throws QuireError STORE_UNAVAILABLE, like all methods */
   put(key: string, content: Buffer): Promise<void>;
-  /** Returns undefined for a missing object, and fewer bytes if the object ends before `range.to`. */
-  get(key: string, range?: { readonly from: number; readonly to: number }): Promise<Buffer | undefined>;
+  /** Returns undefined for a missing object, and fewer bytes if the object ends before `range.to`. The result may be a part of `into`. */
+  get(key: string, range?: { readonly from: number; readonly to: number }, into?: Buffer): Promise<Buffer | undefined>;
   /** Lists the objects in and below a folder, in any order. */
   pages(folder: string): AsyncIterable<readonly { readonly key: string }[]>;
   delete(key: string): Promise<void>;

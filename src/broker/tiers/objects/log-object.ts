@@ -45,8 +45,9 @@ export class LogObjectWriter {
   readonly #aborted: number[] = [];
   #last: Frame | undefined;
 
-  constructor(expectedBytes: number) {
-    this.#content = Buffer.allocUnsafeSlow(expectedBytes);
+  /** A larger buffer replaces `memory` if the object does not fit. */
+  constructor(memory: Buffer) {
+    this.#content = memory;
   }
 
   get bytes(): number {

@@ -4,6 +4,7 @@ import type { Replica } from "../../../replica/replica-ports.js";
 import { memoryForReads } from "../../../storage/log.js";
 import { type LogObject, LogObjectWriter } from "../objects/log-object.js";
 import { abortedAmong } from "./aborted-among.js";
+import type { TransferMemory } from "./transfers.js";
 
 const OUTLINE_ROOM = 16 * KIB;
 
@@ -11,9 +12,10 @@ const OUTLINE_ROOM = 16 * KIB;
 export async function readObject(
   replica: Replica,
   { first, last, bytes }: { readonly first: number; readonly last: number; readonly bytes: number },
+  memoryOf: TransferMemory,
 ): Promise<LogObject> {
   const readBytes = Math.min(MIB, bytes);
-  const [writer, memory] = [new LogObjectWriter(bytes + readBytes + OUTLINE_ROOM), memoryForReads(readBytes)];
+  const [writer, memory] = [new LogObjectWriter(memoryOf(bytes + readBytes + OUTLINE_ROOM)), memoryForReads(readBytes)];
   for (let next = first; next <= last && writer.bytes < bytes; ) {
     const frames = await replica.log.read(logIndex(next), logIndex(last), readBytes, "whole", memory);
     const aborted = await abortedAmong(replica, frames);

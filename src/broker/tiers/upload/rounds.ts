@@ -1,5 +1,4 @@
 import { crc32 } from "../../../base/algorithms/crc32.js";
-import { withSlot } from "../../../base/algorithms/slots.js";
 import { offset } from "../../../base/ids.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
 import type { TopicInfo } from "../../../cluster/view.js";
@@ -89,14 +88,14 @@ export class Rounds {
   /** Returns false if no needed entry of the round is left. */
   async #uploadNext(capture: Capture, objectBytes: number): Promise<boolean> {
     const { replica, state, services } = this.#writer;
-    const part = await withSlot(services.transfers, async () => {
+    const part = await services.transfers.run(async (memory) => {
       // Fails before the entries are read, if this broker must not write.
       await this.#writer.nextId();
       const first = await this.#firstToUpload(capture);
       if (first > capture.end.index) return undefined;
       // The last object of a round is larger, so that no small one follows it.
       const bytes = this.#lag.roundBytes < 1.75 * objectBytes ? 2 * objectBytes : objectBytes;
-      const object = await readObject(replica, { first, last: capture.end.index, bytes });
+      const object = await readObject(replica, { first, last: capture.end.index, bytes }, memory);
       const { latestMs, isCertain } = services.time.now();
       const { endedMs: acceptedMs } = object.part;
       const endedMs = acceptedMs === 0 || (isCertain && acceptedMs > latestMs) ? latestMs : acceptedMs;

@@ -1,17 +1,16 @@
-import type { Slots } from "../../../base/algorithms/slots.js";
 import type { Clock, ClusterTime, Logger } from "../../../base/ports.js";
 import type { ClusterView } from "../../../cluster/view.js";
 import type { Replica } from "../../../replica/replica-ports.js";
 import type { Pages } from "../objects/pages.js";
 import type { StoreClaim, TierSettings, TierStore } from "../tiers-port.js";
+import type { Transfers } from "./transfers.js";
 
 /** What the tiered partitions of one broker share. */
 export interface TierServices {
   readonly store: TierStore;
   readonly claim: StoreClaim;
   readonly pages: Pages;
-  /** Bounds the memory for whole objects. */
-  readonly transfers: Slots;
+  readonly transfers: Transfers;
   readonly settings: TierSettings;
   readonly view: ClusterView;
   readonly clock: Clock;
