@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import type { ReplicaSetId } from "../../../../src/base/ids.js";
 import type { PartitionState } from "../../../../src/broker/partition/partition-state.js";
 import { partitionFolder } from "../../../../src/broker/tiers/objects/object-names.js";
+import { DISPUTED } from "../../../../src/broker/tiers/owner/claims.js";
 import type { MetadataMachine } from "../../../../src/cluster/metadata/metadata-machine.js";
 import type { TopicInfo } from "../../../../src/cluster/view.js";
 import type { Replica } from "../../../../src/replica/replica-ports.js";
@@ -106,6 +107,8 @@ export class TierObserver {
   }
 
   #storeChanged(key: string): void {
+    if (key.includes(`_${DISPUTED}_`))
+      this.#report(key, { invariant: "a cluster without a copy keeps its claim", expected: "no dispute", actual: "a leader has ended the claim" });
     const [, topicId, partition] = PARTITION_KEY.exec(key) ?? [];
     if (topicId === undefined) return;
     // Half of the time, because a clock may be fast.
