@@ -1,12 +1,12 @@
 /** The engine of `quire restore --attach`. The controller reads the store, so this needs no access to it. */
 import { QuireError } from "../base/errors.js";
-import type { AttachResult, StoreContents } from "../base/topics/stored-topics.js";
+import type { AttachRequest, AttachResult, StoreContents } from "../base/topics/stored-topics.js";
 import type { Quire } from "../client/index.js";
 import { namePatterns } from "./name-patterns.js";
 import type { RestoreChoices } from "./restore-plan.js";
 
 /** Topics are chosen and renamed by name or by id. */
-export interface AttachChoices extends Pick<RestoreChoices, "topics" | "renames" | "replicasMax"> {
+export interface AttachChoices extends Pick<RestoreChoices, "topics" | "renames" | "replicasMax">, Pick<AttachRequest, "retention"> {
   readonly takesOver: boolean;
 }
 
@@ -25,8 +25,10 @@ export async function attachStore(quire: Quire, choices: AttachChoices, { valida
   const { chosen, warnings } = choose(stored, choices);
   const topics: AttachReport["topics"][number][] = [];
   for (const { topicId, name } of chosen) {
-    const result = await calls.attach({ topicId, name, replicasMax: choices.replicasMax ?? 0, readOnly, validateOnly });
+    const result = await calls.attach({ topicId, name, replicasMax: choices.replicasMax ?? 0, ...choices.retention, readOnly, validateOnly });
     topics.push({ topicId, ...result });
+    if (result.wasPresent && Object.keys(choices.retention ?? {}).length > 0)
+      warnings.push(`${result.name} is present, and keeps its retention; quire topic update changes it`);
     for (const { partition, warning } of result.partitions) if (warning !== "" && !result.wasPresent) warnings.push(`${result.name}/${partition}: ${warning}`);
   }
   return { ownerClusterId, isOwned, readOnly, topics: topics.sort((a, b) => (a.name < b.name ? -1 : 1)), warnings };

@@ -93,9 +93,13 @@ function lagging(leader: Replica, target: TargetConfiguration | undefined): Inco
     const isMeantToVote = voters.includes(member);
     const condition = takesSnapshot ? "snapshot" : isMeantToVote && !votes ? "joining" : "behind";
     if (condition === "behind" && (match === undefined || match >= commitIndex)) return [];
-    return [{ replicaSetId, nodeId: member.nodeId, condition, missing: match === undefined ? undefined : amountAfter(log, match) }];
+    return [{ replicaSetId, nodeId: member.nodeId, condition, missing: match === undefined ? undefined : amountAfter(log, copiedAfter(leader, match)) }];
   });
 }
+
+/** Returns the log index after which a follower copies entries. One that is empty, or behind the leader's log, skips those in the object store. */
+export const copiedAfter = ({ log, machine }: Pick<Replica, "log" | "machine">, match: LogIndex): LogIndex =>
+  match === 0 || match < log.logStart.index ? logIndex(Math.max(match, machine.storedThrough?.() ?? 0)) : match;
 
 type MeasuredLog = Pick<Replica["log"], "logStart" | "startOffset" | "endOffset" | "bytes" | "lastIndex" | "segments">;
 

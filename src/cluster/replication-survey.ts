@@ -2,7 +2,7 @@ import { type LogIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } f
 import type { Clock } from "../base/ports.js";
 import type { Replica } from "../replica/replica-ports.js";
 import { allTopics } from "./all-topics.js";
-import { type Amount, estimateAfter } from "./completeness.js";
+import { type Amount, copiedAfter, estimateAfter } from "./completeness.js";
 import type { ClusterView } from "./view.js";
 
 export interface ReplicationState {
@@ -91,7 +91,7 @@ export class ReplicationSurvey {
         isAnyDown ||= isDown;
         if (!isDown && (leader.matchOf(replicaId) ?? 0) >= log.lastIndex) continue;
         const progress = leader.progressOf(replicaId);
-        if (progress !== undefined) add(lack, log, progress.probableMatch);
+        if (progress !== undefined) add(lack, log, copiedAfter(leader, progress.probableMatch));
         const match = isDown ? undefined : progress?.match;
         if (match === undefined) common = undefined;
         else if (common !== undefined && match < common) common = match;

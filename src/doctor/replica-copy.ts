@@ -5,6 +5,7 @@ import { MIB } from "../base/limits.js";
 import { EntryKind } from "../base/records/entry-kind.js";
 import { endOffsetOf, type Frame } from "../base/records/frame.js";
 import { findState } from "../broker/partition/partition-state.js";
+import { localStartOf } from "../broker/tiers/state/needs.js";
 import { TierState } from "../broker/tiers/state/tier-state.js";
 import type { Configuration, Doubt, LogPosition, TermRun } from "../consensus/types.js";
 import type { Disk } from "../node/disk.js";
@@ -115,7 +116,7 @@ async function replay(log: Log, snapshot: Snapshot, machine: StateMachine): Prom
   const kept = beginningOf(log, machine);
   const lacksRecords = kept.startOffset > (machine.firstBatchOffset?.() ?? 0) || (machine.oldestNeededIndex?.() ?? Number.POSITIVE_INFINITY) < kept.first;
   const startOffset = lacksRecords ? offset(kept.startOffset) : (machine.logStartOffset?.() ?? log.startOffset);
-  const notes = { ...(doubt && { doubt }), ...(kept.first <= log.logStart.index && { localStartOffset: log.startOffset }) };
+  const notes = { ...(doubt && { doubt }), ...(kept.first <= log.logStart.index && { localStartOffset: offset(localStartOf({ log, machine }).offset) }) };
   const { logStart: start, termRuns, bytes } = log;
   return { start, committed, last, termRuns: [...termRuns], startOffset, endOffset, bytes, lastAcceptedMs, configuration, ...notes, damage };
 }

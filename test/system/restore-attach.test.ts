@@ -24,7 +24,9 @@ test("quire restore --attach shows its plan, and continues the topic of a lost c
     const { topics } = await calls.describe();
     await assert.rejects(calls.attach({ topicId: topics[0]?.topicId ?? "" }), /does not own the store/);
     await assert.rejects(calls.attach({ topicId: "a/b" }), { reason: "INVALID_FIELD" });
-    assert.match((await restore("--attach", "--take-over", "--yes")).stdout, /Attached 1 topic\./);
+    assert.match((await restore("--attach", "--take-over", "--yes", "--retention-time", "1h")).stdout, /Attached 1 topic\./);
+    assert.equal((await quire.topic("orders").describe()).settings.retentionMs, 3_600_000);
+    assert.match((await runQuire(["topic", "explain", "orders", "--brokers", configOf(folder).listen])).stdout, /Store: The tables apply/);
     await quire.topic("orders").send("new");
     const values: unknown[] = [];
     for await (const { value } of quire.topic("orders").read({ to: "latest" })) values.push(value);

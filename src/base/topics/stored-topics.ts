@@ -33,6 +33,8 @@ export interface AttachRequest {
   readonly name: string;
   /** 0 for the number of brokers. */
   readonly replicasMax: number;
+  /** Replaces the settings in the store. */
+  readonly retention?: { readonly retentionMs?: number; readonly retentionBytes?: number };
   readonly readOnly: boolean;
   readonly validateOnly: boolean;
 }
@@ -44,7 +46,7 @@ export interface AttachedPartition {
   /** The cluster time of the last stored entry; 0 without any. */
   readonly endMs: number;
   readonly bytes: number;
-  /** Says which records are missing, other than the newest ones. Usually empty. */
+  /** Says which records are missing, other than the newest ones, and which expire at once. Usually empty. */
   readonly warning: string;
 }
 

@@ -14,13 +14,13 @@ export interface Retention {
  * Returns the last expired segment, or undefined if none has expired. This segment and all earlier ones may be deleted. Segments expire in log order, so no
  * segment expires while an earlier one has to be kept.
  */
-export function expiredThrough(
-  segments: readonly SegmentInfo[],
+export function expiredThrough<Segment extends Pick<SegmentInfo, "bytes" | "endedMs">>(
+  segments: readonly Segment[],
   { retentionMs, retentionBytes }: Retention,
   now: { readonly earliestMs: number; readonly logBytes: number },
-): SegmentInfo | undefined {
+): Segment | undefined {
   let bytesLeft = now.logBytes;
-  let expired: SegmentInfo | undefined;
+  let expired: Segment | undefined;
   for (const segment of segments) {
     bytesLeft -= segment.bytes;
     const isOld = retentionMs > 0 && segment.endedMs < now.earliestMs - retentionMs;

@@ -3,6 +3,7 @@ import type { Timer } from "../../base/ports.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import { findState } from "../partition/partition-state.js";
 import { ReadOnlyReplica } from "./attach/read-only-replica.js";
+import { RecoveredReplica } from "./attach/recovered-replica.js";
 import { partitionFolder } from "./objects/object-names.js";
 import { Pages } from "./objects/pages.js";
 import type { OwnerServices } from "./owner/claims.js";
@@ -28,6 +29,7 @@ export class LocalTiers {
   readonly reader: ObjectReader;
   readonly keeper: StoreKeeper;
   readonly #readOnly = new WeakMap<Replica, ReadOnlyReplica>();
+  readonly #recovered = new WeakMap<Replica, RecoveredReplica>();
   readonly #historyParts: HistoryParts;
   readonly #histories = new WeakMap<Replica, History>();
   readonly #options: LocalTiersOptions;
@@ -52,7 +54,7 @@ export class LocalTiers {
       folderOf: (replica) => this.#folderOf(replica),
       suspect: (replica, part) => this.#replicas.get(replica)?.leader?.suspect(part),
       checkPlace: () => this.keeper.claim.checkPlace(),
-      follow: (replica) => this.#readOnlyOf(replica)?.follow(),
+      follow: (replica) => (this.#readOnlyOf(replica) ?? this.#recoveredOf(replica))?.follow(),
     };
   }
 
@@ -68,7 +70,7 @@ export class LocalTiers {
 
   /** Undefined unless this broker leads the partition, and it is or was tiered. */
   reportOf(replica: Replica): TierReport | undefined {
-    return this.#replicas.get(replica)?.leader?.report;
+    return this.#replicas.get(replica)?.leader?.report ?? this.#recovered.get(replica)?.report;
   }
 
   readonly historyOf = (replica: Replica): History => {
@@ -89,6 +91,15 @@ export class LocalTiers {
     return this.#readOnly.get(replica);
   }
 
+  #recoveredOf(replica: Replica): RecoveredReplica | undefined {
+    const { formerIds } = this.#options;
+    if (formerIds.length > 0 && !this.#recovered.has(replica)) {
+      const recovery = { formerIds, checkPlace: () => this.keeper.claim.checkPlace() };
+      this.#recovered.set(replica, new RecoveredReplica({ services: this.services, replica, folder: this.#folderOf(replica) }, recovery));
+    }
+    return this.#recovered.get(replica);
+  }
+
   #tick(): void {
     const { view, replicas, isDiskLow } = this.#options;
     // After a restart, the view has the settings of an old snapshot until it is ready.
@@ -104,6 +115,11 @@ export class LocalTiers {
         continue;
       }
       if (topic.settings.tiered === undefined && findState(replica, TierState)?.isEmpty !== false) continue;
+      const recovered = this.#recoveredOf(replica);
+      if (recovered?.isPending) {
+        recovered.tick();
+        continue;
+      }
       const tiered = this.#replicas.get(replica) ?? new TieredReplica({ services: this.services, replica, folder: this.#folderOf(replica) });
       this.#replicas.set(replica, tiered);
       tiered.tick(topic, partition, isDiskLow());

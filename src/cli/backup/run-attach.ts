@@ -30,13 +30,11 @@ export async function runAttach(quire: Quire, choices: AttachChoices, { json, ye
   print(`\nAttached ${plural(done.topics.filter(({ wasPresent }) => !wasPresent).length, "topic")}${done.readOnly ? ", read-only" : ""}.`);
 }
 
-function ownerText({ isOwned, readOnly, ownerClusterId, topics }: AttachReport): string {
+function ownerText({ isOwned, readOnly, ownerClusterId }: AttachReport): string {
   if (isOwned) return "This cluster owns the store.";
   const owner = `The store belongs to ${ownerClusterId === "" ? "no cluster" : `cluster ${ownerClusterId}`}.`;
   if (readOnly) return `${owner} The topics will be read-only, and the store stays unchanged. If their cluster is lost, add --take-over.`;
-  const takeOver = `${owner} This cluster takes the whole store over, and no other can upload there afterwards. The retention of the attached topics applies at once.`;
-  if (ownerClusterId === "" || !topics.some(({ wasPresent }) => wasPresent)) return takeOver;
-  return `${takeOver} Present topics continue from this cluster's records, without those that the owner has added. To get the owner's instead, delete these topics here BEFORE the takeover: afterwards, that deletes their whole history.`;
+  return `${owner} This cluster takes the whole store over, and no other can upload there afterwards. The retention of the attached topics applies at once.`;
 }
 
 function topicsText({ topics, warnings }: AttachReport): string {

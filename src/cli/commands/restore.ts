@@ -9,6 +9,7 @@ import { interruption } from "../command-line/signals.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { parseOffsetOption } from "../options/offset-option.js";
 import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.js";
+import { refuseBareTime, retentionFrom } from "../options/topic-settings.js";
 import { paragraph, plural, print, printJson, printMessage } from "../output/print.js";
 import { showProgressBar } from "../output/progress-bar.js";
 import { isConfirmed } from "../output/prompt.js";
@@ -26,6 +27,8 @@ export const restoreCommand = command({
       default: false,
       describe: "With --attach: take the store from a lost cluster. Without it, that cluster's topics are read-only",
     },
+    "retention-time": { type: "string", requiresArg: true, describe: "With --attach: keep records this long, such as 30d. 0: no limit. Default: as before" },
+    "retention-size": { type: "string", requiresArg: true, describe: "With --attach: the same by the size of a partition, such as 10GiB" },
     backup: { type: "string", requiresArg: true, conflicts: "time", describe: "Id of the backup. Default: the newest" },
     time: { type: "string", requiresArg: true, describe: `Restore the records up to this point: ${TIME_VALUES}` },
     topic: { type: "string", array: true, requiresArg: true, describe: "Only these topics, without users, rules and quotas; * matches any text" },
@@ -53,8 +56,10 @@ export const restoreCommand = command({
     const choices = parseChoices({ ...args, groups: args.groups && !args["no-groups"], access: args.access && !args["no-access"] });
     checkSource(args);
     if (args.destination === undefined) {
+      refuseBareTime("retention-time", args["retention-time"]);
+      const retention = retentionFrom(args);
       const { runAttach } = await import("../backup/run-attach.js");
-      return await withQuire(args, (quire: Quire) => runAttach(quire, { ...choices, takesOver: args["take-over"] }, args));
+      return await withQuire(args, (quire: Quire) => runAttach(quire, { ...choices, retention, takesOver: args["take-over"] }, args));
     }
     // Loaded only here, because `--help` does not need gRPC.
     const [{ Destination }, { pointAt, pointOf }, { planRestore }, { planFacts, planText }, { runRestore }] = await Promise.all([
@@ -101,11 +106,12 @@ function checkSource(args: Readonly<Record<string, unknown>>): void {
   const refuse = (message: string): never => {
     throw new QuireError("INVALID_FIELD", message);
   };
+  const forAttach = ["take-over", "retention-time", "retention-size"].find((name) => (args[name] ?? false) !== false);
   if (args["attach"] === true) {
     const given = ["destination", "backup", "time", ...Object.keys(storeOptions)].find((name) => args[name] !== undefined);
     if (given !== undefined)
       refuse(`--attach uses the newest state in the brokers' tiering.store; leave out ${given === "destination" ? "the " : "--"}${given}`);
-  } else if (args["take-over"] === true) refuse("--take-over needs --attach; add it");
+  } else if (forAttach !== undefined) refuse(`--${forAttach} needs --attach; add it`);
   else if (args["destination"] === undefined) refuse("the destination is missing; name the folder or bucket of the backup, or use --attach");
 }
 

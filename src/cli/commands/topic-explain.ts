@@ -7,6 +7,7 @@ import type { PartitionDescription, TopicDescription } from "../../client/index.
 import { command } from "../command-line/command.js";
 import { currentTolerance, type PartitionReplicas } from "../explain/current-tolerance.js";
 import { currentToleranceText, explanationText } from "../explain/explanation-text.js";
+import { explainStore } from "../explain/tiering-notes.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { flushOptions, replicationOptions } from "../options/topic-settings.js";
@@ -33,9 +34,11 @@ export const topicExplainCommand = command({
     const settings = settingsOf(topic, args);
     const explanation = explainDurability(settings);
     const now = topic !== undefined && isUnchanged ? currentTolerance(topic.partitionStates.map(replicasOf), explanation.tolerance) : [];
-    if (args.json) return printJson({ ...settings, ...explanation, ...(now.length > 0 && { now }) });
+    const store = topic && explainStore(topic.settings);
+    if (args.json) return printJson({ ...settings, ...explanation, ...(store !== undefined && { store }), ...(now.length > 0 && { now }) });
     const title = name === undefined ? "These settings" : isUnchanged ? `Topic ${name}` : `Topic ${name} with these settings`;
     print(explanationText(title, settings, explanation));
+    if (store !== undefined) print(`\n${paragraph(`Store: ${store}`)}`);
     const compaction = topic && compactionOf(topic.settings);
     if (compaction !== undefined) print(`\n${paragraph(`Compaction ${explainCompaction(compaction)}`)}`);
     if (now.length > 0) print(`\n${currentToleranceText(now)}`);

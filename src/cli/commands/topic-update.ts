@@ -9,7 +9,7 @@ import { checkHigherQuorums } from "../moves/check-higher-quorums.js";
 import { throttleFrom, waitOptions } from "../moves/move-options.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption, topicArgument, yesOption } from "../options/shared-options.js";
-import { ifGiven, quorumOptions, settingRows, topicSettingOptions, topicSettingsFrom } from "../options/topic-settings.js";
+import { ifGiven, quorumOptions, refuseBareTime, settingRows, topicSettingOptions, topicSettingsFrom } from "../options/topic-settings.js";
 import { paragraph, print, printJson, table } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 
@@ -64,16 +64,6 @@ export const topicUpdateCommand = command({
     if (notes.length > 0) print(["", ...notes].join("\n"));
   },
 });
-
-/**
- * Refuses a retention time without a unit. Such a number would count as milliseconds, but many people mean seconds. A
- * retention time that is a thousand times too short deletes nearly everything. 0 needs no unit, because it means no
- * limit.
- */
-function refuseBareTime(option: string, time: string | undefined): void {
-  if (time === undefined || time === "0" || !/^\s*\d[\d_,.]*\s*$/.test(time)) return;
-  throw new QuireError("INVALID_FIELD", `--${option} ${time} has no unit; write it as ${time}s, ${time}h or ${time}ms`);
-}
 
 function growth({ name, partitions, settings }: TopicDescription, more: number): string {
   const change = `This changes topic ${name} from ${partitions} to ${more} partitions. Keys go to other partitions than before, and partitions cannot be removed.`;

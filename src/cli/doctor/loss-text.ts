@@ -52,11 +52,14 @@ function recordsNote(partitions: readonly PartitionReport[], affected: readonly 
   );
 }
 
-function storeNotes({ fromStore, metadata }: LossReport): string[] {
+function storeNotes({ fromStore, metadata, partitions }: LossReport): string[] {
   if (fromStore === undefined) return [];
   const continued = fromStore.length === 0 ? "" : ` Despite the table, the uploaded records of ${listed(fromStore)} return, as soon as the store can be read.`;
   const forgotten = metadata.loss === "none" ? "" : " If a tiered topic is missing afterwards, quire restore --attach brings back its uploaded records.";
-  return [`Store: objects with lost records stay until their topic is deleted.${continued}${forgotten}`];
+  const ranges = partitions.flatMap((at) => (at.storedFrom === undefined ? [] : `${rangeText(at.storedFrom, at.keptFrom)} of ${nameOf(at)}`));
+  const stored =
+    ranges.length === 0 ? "" : ` These uploaded records are kept too, unless the lost brokers have expired, trimmed or compacted them: ${listed(ranges)}.`;
+  return [`Store: objects with lost records stay until their topic is deleted.${stored}${continued}${forgotten}`];
 }
 
 function metadataNotes({ metadata: { loss, lastEntryMs }, featureLevel, partitions, forgottenGroups }: LossReport): string[] {

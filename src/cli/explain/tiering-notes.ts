@@ -23,3 +23,13 @@ export function tieringNotes({ name, settings }: Pick<TopicDescription, "name" |
     note("Uploaded records also stay on the disks, until these are nearly full.", "free them", "--local-retention 6h");
   return notes;
 }
+
+/** Says what the store changes about the failures that `topic explain` lists. */
+export function explainStore({ tiered }: TopicSettings): string | undefined {
+  if (tiered === undefined) return undefined;
+  const history =
+    "Uploaded records survive the loss of all disks: quire restore --attach brings them back. Those that have left the disks are only as safe as the store, and cannot be read while it is down.";
+  return tiered
+    ? `The tables apply to the records that are not uploaded yet. ${history} Writes then continue until the disks are full.`
+    : `Tiering is off, so new records are only on the disks. ${history}`;
+}

@@ -58,9 +58,14 @@ type SettingArgs = { readonly [Name in Exclude<keyof typeof topicSettingOptions,
 };
 
 /** @throws QuireError INVALID_FIELD */
-export const topicSettingsFrom = (args: SettingArgs): TopicSettings => ({
+export const retentionFrom = (args: Pick<SettingArgs, "retention-time" | "retention-size">) => ({
   ...ifGiven("retentionMs", parsed("retention-time", args["retention-time"], durationOf, "7d")),
   ...ifGiven("retentionBytes", parsed("retention-size", args["retention-size"], sizeOf, "10GiB")),
+});
+
+/** @throws QuireError INVALID_FIELD */
+export const topicSettingsFrom = (args: SettingArgs): TopicSettings => ({
+  ...retentionFrom(args),
   ...ifGiven("tiered", tieredFrom(args)),
   ...ifGiven("localRetentionMs", parsed("local-retention", args["local-retention"], durationOf, "6h")),
   ...ifGiven("localRetentionBytes", parsed("local-retention-size", args["local-retention-size"], sizeOf, "10GiB")),
@@ -74,6 +79,16 @@ export const topicSettingsFrom = (args: SettingArgs): TopicSettings => ({
   ...ifGiven("batchBytesMax", parsed("batch-size", args["batch-size"], sizeOf, "2MiB")),
   ...ifGiven("recordBytesMax", parsed("record-size", args["record-size"], sizeOf, "17MiB")),
 });
+
+/**
+ * Refuses a retention time without a unit. Such a number would count as milliseconds, but many people mean seconds. A
+ * retention time that is a thousand times too short deletes nearly everything. 0 needs no unit, because it means no
+ * limit.
+ */
+export function refuseBareTime(option: string, time: string | undefined): void {
+  if (time === undefined || time === "0" || !/^\s*\d[\d_,.]*\s*$/.test(time)) return;
+  throw new QuireError("INVALID_FIELD", `--${option} ${time} has no unit; write it as ${time}s, ${time}h or ${time}ms`);
+}
 
 function tieredFrom({ tiered, "no-tiered": isOff }: SettingArgs): boolean | undefined {
   if (tiered === true && isOff === true) throw new QuireError("INVALID_FIELD", "--tiered and --no-tiered exclude each other; use one of them");

@@ -2,7 +2,7 @@
 import { type LogIndex, logIndex, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import type { Replica, ReplicaManager } from "../../replica/replica-ports.js";
-import { estimateAfter } from "../completeness.js";
+import { copiedAfter, estimateAfter } from "../completeness.js";
 import { LearnerCatchUp } from "../learner-catch-up.js";
 import type { ClusterView } from "../view.js";
 
@@ -58,7 +58,7 @@ export class MoveReporter {
       replicaId,
       isVoter: voters.some((voter) => voter.replicaId === replicaId),
       isCaughtUp: this.#catchUp.isCaughtUp(leader, replicaId, this.#clock.monotonicMs()),
-      missingBytes: bytesAfter(leader.matchOf(replicaId) || stored),
+      missingBytes: bytesAfter(copiedAfter(leader, leader.matchOf(replicaId) ?? logIndex(0))),
     }));
     // Uploads can overtake a replica that has begun to copy.
     const bytes = stored === 0 ? log.bytes : Math.max(bytesAfter(stored), ...members.map(({ isVoter, missingBytes }) => (isVoter ? 0 : missingBytes)));

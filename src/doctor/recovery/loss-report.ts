@@ -20,6 +20,8 @@ export interface PartitionReport {
   /** The records from `keptFrom` up to, but not including, `keptTo` are kept. New records get the offsets from `keptTo` on. */
   readonly keptFrom: number;
   readonly keptTo: number;
+  /** The records from here to `keptFrom` were only in the store. They are kept unless the lost end of the log has deleted their objects. */
+  readonly storedFrom?: number;
   readonly loss: Loss;
   /** The records from `keptTo` up to this offset are certainly lost. */
   readonly lostTo: number;
@@ -98,13 +100,16 @@ export function lossReport(plan: RecoveryPlan): LossReport {
 function partitionReport(plan: PartitionPlan, isKnownGroup: (name: string) => boolean): PartitionReport {
   const { topic, partition, action, source, isComplete, committedOffset, copies } = plan;
   const keptTo = source?.log.endOffset ?? 0;
+  const { startOffset = 0, localStartOffset = 0 } = source?.log ?? {};
+  // An adopted partition has another topic id, under which the store has nothing. The lost end of a log may have deleted objects.
+  const keptFrom = Math.max(startOffset, action === "adopted" || !isComplete || committedOffset > keptTo ? localStartOffset : 0);
   return {
     topic,
     partition: partition.partition,
     action,
     sourceNodeId: source?.nodeId,
-    // An adopted partition has another topic id, under which the store has nothing.
-    keptFrom: Math.max(source?.log.startOffset ?? 0, action === "adopted" ? (source?.log.localStartOffset ?? 0) : 0),
+    keptFrom,
+    ...(action !== "adopted" && startOffset < keptFrom && { storedFrom: startOffset }),
     keptTo,
     loss: source === undefined ? "all" : committedOffset > keptTo ? "certain" : isComplete ? "none" : "possible",
     lostTo: Math.max(keptTo, committedOffset),

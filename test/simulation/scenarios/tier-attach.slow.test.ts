@@ -1,41 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type AttachChoices, attachStore } from "../../../src/backup/attach-store.js";
 import { compactedOffset } from "../../../src/broker/readable-range.js";
-import type { CreateTopicOptions, Topic } from "../../../src/client/index.js";
 import { callUnary } from "../../../src/wire/call.js";
 import { backupService, produceService, transactionService } from "../../../src/wire/services.js";
-import { MemoryTierStore } from "../../support/memory-tier-store.js";
+import type { MemoryTierStore } from "../../support/memory-tier-store.js";
 import { GROUP, numbers } from "./scenario.js";
 import { onTierStage, type TierStage } from "./tier-stage.js";
-
-type Script = (stage: TierStage) => Promise<void>;
-const flags = { "tiering-upload-after-ms": "100ms", "retention-check-ms": "200ms" };
-
-/** Returns the store of a cluster that is lost at the end of `script`. */
-async function lostAfter(script: Script, topic: CreateTopicOptions = {}, store = new MemoryTierStore()): Promise<MemoryTierStore> {
-  await onTierStage(script, topic, { store, flags });
-  store.faultOf = () => undefined;
-  return store;
-}
-
-/** Runs another cluster, without topics. */
-const successor = (store: MemoryTierStore, script: Script, seed = 2) =>
-  onTierStage((stage) => stage.topic.delete().then(() => script(stage)), {}, { store, flags, seed });
-
-const attach = ({ quire }: TierStage, choices: Partial<AttachChoices> = {}, validateOnly = false) =>
-  attachStore(quire, { topics: [], renames: new Map(), replicasMax: undefined, takesOver: true, ...choices }, { validateOnly });
-
-async function valuesOf(topic: Topic<number>): Promise<number[]> {
-  const values: number[] = [];
-  for await (const { value } of topic.read({ to: "latest" })) values.push(value);
-  return values;
-}
-
-/** Makes an object of each value. */
-async function upload({ topic, uploaded }: TierStage, values: readonly number[]): Promise<void> {
-  for (const value of values) await topic.send(value, { key: String(value % 10), partition: 0 }).then(uploaded);
-}
+import { attach, lostAfter, type Script, successor, upload, valuesOf } from "./tier-successor.js";
 
 async function abort({ scenario, process, topic }: TierStage): Promise<void> {
   const channel = scenario.network.portsOf(process).dial(scenario.brokers[0]?.address ?? "", {});

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { nodeId, replicaId } from "../../../src/base/ids.js";
 import { KIB } from "../../../src/base/limits.js";
 import { sumStores } from "../../../src/base/topics/tier-sums.js";
+import { reportCompleteness } from "../../../src/cluster/completeness.js";
 import { onTierStage } from "./tier-stage.js";
 
 test("statistics and plans of moves follow the uploads through an outage of the store", () =>
@@ -38,3 +40,14 @@ test("statistics and plans of moves follow the uploads through an outage of the 
     },
     { replicas: 2, settings: { tiered: true, localRetentionMs: 0 } },
   ));
+
+test("a new replica lacks only the records that are not uploaded", () =>
+  onTierStage(async ({ scenario, fill, uploaded, replicaOn }) => {
+    await fill(3).then(uploaded);
+    await fill(1);
+    const { configuration, replicaSetId } = replicaOn() ?? assert.fail();
+    const targetOf = () => ({ ...configuration, voters: [{ nodeId: nodeId(4), replicaId: replicaId(99) }] });
+    const { lagging } = reportCompleteness({ host: scenario.leader?.replicas ?? assert.fail(), targetOf }, [replicaSetId]);
+    // The estimate spreads the four records evenly over all entries.
+    assert.ok([1, 2].includes(lagging[0]?.missing?.records ?? 0));
+  }));

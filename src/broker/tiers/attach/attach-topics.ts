@@ -6,6 +6,8 @@ import type { Manifest } from "../objects/manifest.js";
 import { partitionFolder } from "../objects/object-names.js";
 import type { Claimant } from "../owner/claimant.js";
 import { listClaims, type OwnerServices, standingOf } from "../owner/claims.js";
+import { isOfSuccessor, refuseOutdatedTopics } from "../owner/outdated-topics.js";
+import { expiryWarning } from "./expiry-warning.js";
 import { type FoundManifest, listPublished, newestManifest } from "./find-manifests.js";
 import { seedOf } from "./seed.js";
 
@@ -64,6 +66,9 @@ async function attach(services: OwnerServices, claimant: Claimant, request: Atta
   const wasPresent = present !== undefined && (readOnly || present.isReadOnly !== true);
   if (!readOnly && !validateOnly && !wasPresent) checkWritable(isOwned, claimant);
   const found = new Map(await readEach(published.get(topicId) ?? [], async (at) => [at, await newestManifest(store, partitionFolder(topicId, at))] as const));
+  const isContinued = [...found.values()].some(({ intact }) => intact !== undefined && isOfSuccessor(intact.named, services));
+  // The plan of a takeover fails like the takeover itself.
+  if (wasPresent && !readOnly && isContinued) await refuseOutdatedTopics(services);
   const stored = newestTopic(topicId, [...found.values()]);
   const seeded = Array.from({ length: stored.partitions }, (_, partition) => {
     const former = present?.assignments[partition];
@@ -78,10 +83,15 @@ async function attach(services: OwnerServices, claimant: Claimant, request: Atta
   }
   const replicas = Math.min(stored.replicas, request.replicasMax || view.brokers().filter(({ state }) => state !== "leaving").length);
   const quorums = replicas < stored.replicas && { replicas, writeQuorum: majority(replicas), readQuorum: majority(replicas) };
-  const [version, settings] = [Math.max(stored.version, present?.version ?? 0) + 1, { tiered: false, ...stored.settings }];
+  const [version, settings] = [Math.max(stored.version, present?.version ?? 0) + 1, { tiered: false, ...stored.settings, ...request.retention }];
   const topic = { ...stored, ...quorums, name, version, settings, ...(readOnly && { isReadOnly: true as const }) };
+  const warned = await readEach(partitions, async (extent) => {
+    const manifest = found.get(extent.partition)?.intact?.manifest;
+    const expiry = readOnly || manifest === undefined ? "" : await expiryWarning(services, topic, manifest, extent);
+    return { ...extent, warning: [extent.warning, expiry].filter(Boolean).join("; ") };
+  });
   await metadata.attach({ topic, seeds: seeded.map(({ seed }) => seed), replaces: present, validateOnly });
-  return { name, replicas, wasPresent, replacesReadOnly: present !== undefined, partitions };
+  return { name, replicas, wasPresent, replacesReadOnly: present !== undefined, partitions: warned };
 }
 
 function checkWritable(isOwned: boolean, claimant: Claimant): void {

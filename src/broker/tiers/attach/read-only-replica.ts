@@ -1,13 +1,10 @@
 import { QuireError } from "../../../base/errors.js";
-import { offset } from "../../../base/ids.js";
-import { EntryKind } from "../../../replica/replica-ports.js";
-import { encodeTrimEntry } from "../../formats/trim-entry.js";
 import { isNeeded, needsOf } from "../state/needs.js";
-import type { StoredPart } from "../state/stored-part.js";
 import { RetriedTask } from "../upload/retried-task.js";
 import { TermWriter } from "../upload/term-writer.js";
 import type { TieredPartition } from "../upload/tier-services.js";
 import { newestManifest } from "./find-manifests.js";
+import { partsThrough, trimBefore } from "./follow-manifest.js";
 
 /** A replica of a read-only topic. Its leader follows the owner's retention, which deletes objects, and also pages whose objects remain. */
 export class ReadOnlyReplica {
@@ -43,8 +40,8 @@ export class ReadOnlyReplica {
     if (state.parts.length === 0) return;
     const manifest = (await newestManifest(services.store, folder)).intact?.manifest;
     if (manifest === undefined) throw outdated(folder);
-    if (manifest.logStartOffset > replica.logStartOffset) await this.#trim(Math.min(manifest.logStartOffset, replica.highWatermark));
-    const parts = await this.#through(manifest.parts, state.storedThrough());
+    if (manifest.logStartOffset > replica.logStartOffset) await trimBefore(writer, Math.min(manifest.logStartOffset, replica.highWatermark));
+    const parts = await partsThrough(writer, manifest.parts, state.storedThrough());
     const [[oldest], [former], needs] = [parts, state.parts, needsOf(replica)];
     if (oldest?.name === former?.name) return;
     // Without this check, readers would silently miss the keys that the owner has compacted into later entries.
@@ -54,18 +51,6 @@ export class ReadOnlyReplica {
         : oldest.startOffset <= needs.offset && oldest.first <= needs.index && parts.at(-1)?.last === state.storedThrough();
     if (!isEnough) throw outdated(folder);
     await writer.splice(0, state.parts.length, parts);
-  }
-
-  #trim(before: number): Promise<void> {
-    const entry = { kind: EntryKind.trim, body: encodeTrimEntry(offset(before)) };
-    return new Promise((resolve, reject) => this.#tiered.replica.propose(entry, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve())));
-  }
-
-  /** The log indexes after `index` belong to this cluster's own entries. */
-  async #through(parts: readonly StoredPart[], index: number): Promise<StoredPart[]> {
-    const { services, folder } = this.#tiered;
-    const page = parts.find(({ level, first, last }) => level > 0 && first <= index && index < last);
-    return [...parts.filter(({ last }) => last <= index), ...(page ? await this.#through(await services.pages.open(folder, page), index) : [])];
   }
 }
 

@@ -5,6 +5,7 @@ import { delay } from "../../../base/waiting.js";
 import { namesIn } from "../objects/list-names.js";
 import { DELETED_FOLDER, parseName } from "../objects/object-names.js";
 import { claimKey, LEASE_MS, listClaims, type OwnerServices, refusalOf, standingOf } from "./claims.js";
+import { refuseOutdatedTopics } from "./outdated-topics.js";
 
 /** The lease of the former owner, and time for its last requests. */
 const SETTLE_MS = 1.5 * LEASE_MS;
@@ -30,7 +31,7 @@ export class Claimant {
     return generation <= 1 ? 0 : Math.max(0, Math.ceil(this.#seen.sinceMs + SETTLE_MS - nowMs));
   }
 
-  /** Does nothing if the cluster owns the store. @throws QuireError STORE_UNAVAILABLE, CONFLICT, and the errors of `StoreMetadata` */
+  /** Does nothing if the cluster owns the store. @throws QuireError STORE_UNAVAILABLE, CONFLICT, PRECONDITION_FAILED, and the errors of `StoreMetadata` */
   claim({ takesOver }: { readonly takesOver: boolean }): Promise<void> {
     return withSlot(this.#turn, async () => {
       const { store, metadata, view, random, logger } = this.#services;
@@ -40,16 +41,29 @@ export class Claimant {
       const standing = standingOf(listed, noted, this.#services);
       if (standing.kind === "owner") return;
       if (standing.kind !== "unclaimed" && !takesOver) throw new QuireError("STORE_UNAVAILABLE", refusalOf(standing));
+      const sharesTopics = standing.kind !== "unclaimed" && (await refuseOutdatedTopics(this.#services));
       const other = listed.find(({ clusterId }) => clusterId !== view.clusterId);
       const generation = Math.max(noted?.generation ?? 0, other?.generation ?? 0, await this.#newestWritten()) + 1;
       const claim = { generation, clusterId: view.clusterId, token: random.uuid() };
       await this.#bid(claim, listed);
+      if (sharesTopics && other !== undefined) await this.#outwaitOwner();
       const marked = await this.#markedAsDeleted();
       this.#unproposed = undefined;
       // A topic that was deleted here while another cluster owned the store has lived on there.
       await metadata.change({ claim, deleted: standing.kind === "unclaimed" ? undefined : marked });
       logger.info({ generation, formerOwner: other?.clusterId }, "claimed the store");
     });
+  }
+
+  /** The owner may attach a topic of this cluster until it notices the bid. It then keeps the store. */
+  async #outwaitOwner(): Promise<void> {
+    await delay(this.#services.clock, SETTLE_MS);
+    try {
+      await refuseOutdatedTopics(this.#services);
+    } catch (thrown) {
+      await this.#withdraw();
+      throw thrown;
+    }
   }
 
   /** A store that was copied without its claims still has generations in its names. */

@@ -19,7 +19,7 @@ export interface HistoryParts {
   readonly suspect: (replica: Replica, part: StoredPart) => void;
   /** @throws QuireError STORE_UNAVAILABLE if this broker's store is not the cluster's, so that every object seems missing */
   readonly checkPlace?: () => Promise<void>;
-  /** Lets a read-only topic learn what the owner of the store has deleted. */
+  /** Lets a read-only or recovered partition learn what another cluster has deleted. */
   readonly follow?: (replica: Replica) => Promise<void> | undefined;
 }
 

@@ -1,6 +1,7 @@
 /** The RPCs of `OperationsService` for `quire restore --attach`. */
 import type { CallContext } from "../../../base/call-context.js";
 import { checkTopicName } from "../../../base/names.js";
+import { describeBounds, isWithin, topicBounds } from "../../../base/topics/number-bounds.js";
 import { askController } from "../../../routing/operations/ask-controller.js";
 import { checkTiersEnabled } from "../../../routing/operations/store-of.js";
 import { awaitAttached } from "../../../routing/topics.js";
@@ -13,6 +14,14 @@ import { integerOr, refuseField } from "../validate.js";
 function idField(topicId: string, field: string): string {
   if (!/^[\w-]{1,64}$/.test(topicId)) refuseField(field, "is no id of a topic", "use a topic_id from DescribeStore");
   return topicId;
+}
+
+function retentionField(request: messages.AttachTopicRequest, name: "retentionMs" | "retentionBytes", field: string) {
+  const value = request[name];
+  if (value === undefined) return {};
+  if (!isWithin(value, topicBounds[name])) refuseField(field, `is ${value}`, `use ${describeBounds(topicBounds[name])}`);
+  if (request.readOnly) refuseField(field, "does not apply to a read-only topic", "leave it out, or take the store over");
+  return { [name]: value };
 }
 
 export async function describeStore(edge: Edge, request: messages.DescribeStoreRequest, context: CallContext): Promise<Init<messages.DescribeStoreResponse>> {
@@ -29,9 +38,10 @@ export async function takeOverStore(edge: Edge, _request: Empty, context: CallCo
 export async function attachTopic(edge: Edge, request: messages.AttachTopicRequest, context: CallContext): Promise<Init<messages.AttachTopicResponse>> {
   const { name, readOnly, validateOnly } = request;
   const [topicId, replicasMax] = [idField(request.topicId, "topic_id"), integerOr(request.replicasMax, "replicas_max", 1, 2 ** 31 - 1, 0)];
+  const retention = { ...retentionField(request, "retentionMs", "retention_ms"), ...retentionField(request, "retentionBytes", "retention_bytes") };
   if (name !== "") checkTopicName(name);
   checkTiersEnabled(edge.view);
-  const result = await askController(edge, { kind: "attach-topic", topicId, name, replicasMax, readOnly, validateOnly }, context);
+  const result = await askController(edge, { kind: "attach-topic", topicId, name, replicasMax, retention, readOnly, validateOnly }, context);
   if (!validateOnly && !result.wasPresent) await awaitAttached(edge, result.name, readOnly, context);
   return result;
 }

@@ -1,0 +1,33 @@
+/** Clusters that use one store after each other. */
+import { type AttachChoices, attachStore } from "../../../src/backup/attach-store.js";
+import type { CreateTopicOptions, Topic } from "../../../src/client/index.js";
+import { MemoryTierStore } from "../../support/memory-tier-store.js";
+import { onTierStage, type TierStage } from "./tier-stage.js";
+
+export type Script = (stage: TierStage) => Promise<void>;
+const flags = { "tiering-upload-after-ms": "100ms", "retention-check-ms": "200ms" };
+
+/** Returns the store of a cluster that is lost at the end of `script`. */
+export async function lostAfter(script: Script, topic: CreateTopicOptions = {}, store = new MemoryTierStore()): Promise<MemoryTierStore> {
+  await onTierStage(script, topic, { store, flags });
+  store.faultOf = () => undefined;
+  return store;
+}
+
+/** Runs another cluster, without topics. */
+export const successor = (store: MemoryTierStore, script: Script, seed = 2) =>
+  onTierStage((stage) => stage.topic.delete().then(() => script(stage)), {}, { store, flags, seed });
+
+export const attach = ({ quire }: TierStage, choices: Partial<AttachChoices> = {}, validateOnly = false) =>
+  attachStore(quire, { topics: [], renames: new Map(), replicasMax: undefined, takesOver: true, ...choices }, { validateOnly });
+
+export async function valuesOf(topic: Topic<number>): Promise<number[]> {
+  const values: number[] = [];
+  for await (const { value } of topic.read({ to: "latest" })) values.push(value);
+  return values;
+}
+
+/** Makes an object of each value. */
+export async function upload({ topic, uploaded }: TierStage, values: readonly number[]): Promise<void> {
+  for (const value of values) await topic.send(value, { key: String(value % 10), partition: 0 }).then(uploaded);
+}
