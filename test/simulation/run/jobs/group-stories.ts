@@ -2,6 +2,7 @@ import type { Finish, GroupState } from "../../../../src/broker/queues/state/gro
 import type { GroupObserver } from "../../../../src/broker/queues/state/group-steps.js";
 import type { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
 import type { QueueStep } from "../../../../src/broker/queues/state/queue-steps.js";
+import type { AbortedOffsets } from "../../../../src/broker/transactions/participant/aborted-offsets.js";
 import type { JobPromises } from "../../checkers/jobs/job-promises.js";
 import { isUnfinished, type JobStory, nameOf } from "../../checkers/jobs/job-story.js";
 import type { TenantLimits } from "../../checkers/jobs/tenant-limits.js";
@@ -37,6 +38,13 @@ export class GroupStories {
 
   trimmed(logStartOffset: number): void {
     for (const story of this.#stories.values()) story.isTrimmed = story.offset < logStartOffset;
+  }
+
+  /** The operator may cancel a job whose transaction is open. The group's state then does not show the abort. */
+  noteCancelledAborts(aborted: AbortedOffsets): void {
+    for (const [offset, { stage, lease, mayBeCancelled }] of this.#stories) {
+      if (mayBeCancelled && stage === "finished" && lease === 0 && aborted.has(offset)) this.#at(offset, "is aborted").stage = "aborted";
+    }
   }
 
   /** Listens beside the leader while a replica applies an entry. The returned function must be called after the entry. */

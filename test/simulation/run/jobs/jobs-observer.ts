@@ -5,6 +5,7 @@ import type { Frame } from "../../../../src/base/records/frame.js";
 import type { PartitionState } from "../../../../src/broker/partition/partition-state.js";
 import { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
 import { decodeSteps } from "../../../../src/broker/queues/state/queue-steps.js";
+import { AbortedOffsets } from "../../../../src/broker/transactions/participant/aborted-offsets.js";
 import type { JobPlace } from "../../../../src/client/index.js";
 import type { MetadataMachine } from "../../../../src/cluster/metadata/metadata-machine.js";
 import type { Proposal } from "../../../../src/replica/replica-ports.js";
@@ -111,6 +112,8 @@ export class JobsObserver {
     const watches = [...groups.values()].map((group) => group.watch(machine.stateOf(QueueState), steps, proposedMs));
     apply();
     for (const end of watches) end();
+    const aborted = machine.find(AbortedOffsets);
+    if (aborted !== undefined) for (const group of groups.values()) group.noteCancelledAborts(aborted);
     if (frame.kind === EntryKind.trim) for (const group of groups.values()) group.trimmed(machine.logStartOffset());
     for (const step of steps) {
       if (step.kind !== "begin" || groups.has(step.group)) continue;
