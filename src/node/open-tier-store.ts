@@ -30,7 +30,7 @@ export function openTierStore(config: Config, user: TierStoreUser): TierStore {
   const store = loadTierStore(config, user);
   return {
     put: async (key, content) => await (await store).put(key, content),
-    get: async (key, range) => await (await store).get(key, range),
+    get: async (...request) => await (await store).get(...request),
     delete: async (key) => await (await store).delete(key),
     async *pages(folder) {
       yield* (await store).pages(folder);
