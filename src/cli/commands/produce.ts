@@ -8,9 +8,11 @@ import { formatBytes } from "../../config/units.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { interruption } from "../command-line/signals.js";
-import { LineSender } from "../lines/line-sender.js";
+import { readInput } from "../documents/read-input.js";
+import { LineSender, type LineSenderOptions } from "../lines/line-sender.js";
 import type { LineFormat } from "../lines/parse-line.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
+import { inputChoicesOf, inputOptions } from "../options/input-options.js";
 import { durationWithin, priorityOf, priorityOption } from "../options/job-options.js";
 import { sendJobOptions, sendJobOptionsOf } from "../options/send-job-options.js";
 import { compressionOption, jsonOption, topicArgument } from "../options/shared-options.js";
@@ -20,15 +22,16 @@ import type { ProgressBar } from "../output/progress-bar.js";
 
 export const produceCommand = command({
   usage: "produce <topic>",
-  summary: "Send each line of a file or of standard input as a record",
+  summary: "Send lines, CSV rows or the elements of a JSON array as records",
   positionals: topicArgument,
   options: {
     file: {
       type: "string",
       alias: "f",
       requiresArg: true,
-      describe: "Read this file instead of standard input, which is -. Every line break ends a record, also within a quoted CSV field",
+      describe: "Read this file instead of standard input, which is -",
     },
+    ...inputOptions,
     encoding: {
       type: "string",
       requiresArg: true,
@@ -38,7 +41,7 @@ export const produceCommand = command({
       type: "string",
       requiresArg: true,
       conflicts: "key-separator",
-      describe: "Lines are JSON objects, and this field is the key; numbers stay as they are written",
+      describe: "This field of each JSON object, or this column, is the key; numbers stay as they are written",
     },
     "key-separator": { type: "string", requiresArg: true, describe: "The text before this separator is the key, the text after it the value" },
     tombstone: {
@@ -57,12 +60,14 @@ export const produceCommand = command({
     ...sendJobOptions,
     compression: compressionOption,
     producer: { type: "string", requiresArg: true, describe: "Name of this producer. A running producer with the same name is fenced: it can no longer send" },
+    "dry-run": { type: "boolean", default: false, describe: "Print the values instead of sending them. Needs no cluster" },
     ...jsonOption,
     ...connectionOptions,
   },
   examples: [
     ["seq 10 | $0 produce numbers", "ten records"],
     ["$0 produce orders --file orders.jsonl --key-field customer", "the orders of each customer stay in order"],
+    ["$0 produce orders --file orders.csv --dry-run", "see the JSON objects that the rows become"],
     ["echo 'k:v' | $0 produce orders --key-separator :", "a record with key k and value v"],
     ["echo 'k:null' | $0 produce prices --key-separator : --tombstone null", "delete key k from a compacted topic"],
     ["$0 produce emails --file reminders.jsonl --priority 5 --delay 1h", "jobs that are due in an hour"],
@@ -78,8 +83,14 @@ export const produceCommand = command({
       ...ifGiven("delayMs", durationWithin("delay", args.delay, { min: 0, max: queueLimits.delayMs })),
       ...sendJobOptionsOf(args),
     };
+    const choices = inputChoicesOf(args, format);
     const source = openSource(args.file);
     const interrupted = interruption();
+    const onChecked = (bytes: number): void => {
+      source.totalBytes = bytes;
+    };
+    const read = (input: Readable) => readInput(input, { ...choices, fileName: source.name, format, encoding, interrupted, say: printMessage, onChecked });
+    if (args["dry-run"]) return await printValues(source, { format, read }, interrupted);
     const { showProgressBar } = await import("../output/progress-bar.js");
     let startMs = 0;
     const progress = showProgressBar(source.name);
@@ -90,7 +101,7 @@ export const produceCommand = command({
           const topic = quire.topic<Uint8Array | null>(args.topic);
           const made = new LineSender({
             format,
-            encoding,
+            read,
             send: ({ value, ...options }) => topic.send(value, { ...shared, ...options }),
             onFailure: printMessage,
             onProgress: (sending) => updateProgress(progress, sending, source),
@@ -114,6 +125,19 @@ export const produceCommand = command({
     }
   },
 });
+
+async function printValues(source: Source, reading: Pick<LineSenderOptions, "format" | "read">, interrupted: AbortSignal): Promise<void> {
+  const print = (line: Buffer) => new Promise((written) => process.stdout.write(Buffer.concat([line, Buffer.from("\n")]), written));
+  const sender = new LineSender({ ...reading, send: ({ value }) => print(value ?? Buffer.from("null")), onFailure: printMessage, onProgress() {} });
+  try {
+    await sender.sendAll(source.stream, interrupted);
+  } catch (thrown) {
+    throw thrown instanceof QuireError ? thrown : cannotRead(source.name, thrown);
+  } finally {
+    source.stream.destroy();
+  }
+  if (sender.failed > 0) process.exitCode = ExitCode.failed;
+}
 
 /** @throws QuireError INVALID_FIELD */
 function lineFormat(field: string | undefined, separator: string | undefined, areRecords: boolean, tombstone: string | undefined): LineFormat {
@@ -142,7 +166,7 @@ interface Source {
   readonly name: string;
   readonly stream: Readable;
   /** 0 if the size is unknown. */
-  readonly totalBytes: number;
+  totalBytes: number;
 }
 
 /** @throws QuireError INVALID_FIELD */

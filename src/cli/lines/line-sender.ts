@@ -1,8 +1,7 @@
 import type { Readable } from "node:stream";
 import { QuireError } from "../../base/errors.js";
-import { limits } from "../../base/limits.js";
 import { isBlank, type LineFormat, type LineRecord, parseLine } from "./parse-line.js";
-import { binaryLines, lineBytesMaxFor, textLines } from "./split-lines.js";
+import type { NumberedLine } from "./split-lines.js";
 
 /** The maximum number of lines that are sent and not yet acknowledged. The client also has a limit in bytes. */
 const LINES_IN_FLIGHT_MAX = 5_000;
@@ -11,8 +10,7 @@ const FAILURES_SHOWN_MAX = 10;
 
 export interface LineSenderOptions {
   readonly format: LineFormat;
-  /** The encoding of a text without a byte-order mark; `binary` sends bytes unchanged. */
-  readonly encoding?: string | undefined;
+  readonly read: (input: Readable) => AsyncIterable<readonly NumberedLine[]>;
   readonly send: (record: LineRecord) => Promise<unknown>;
   /** Called with messages for the user about the first lines that fail, but not about `fatalError`. */
   readonly onFailure: (message: string) => void;
@@ -34,7 +32,6 @@ export class LineSender {
    * `sendAll` if the input is invalid or cannot be read.
    */
   fatalError: QuireError | undefined;
-  #lineNumber = 0;
   #inFlight = 0;
   #onSettled: () => void = () => {};
   #stopReading: () => void = () => {};
@@ -55,16 +52,13 @@ export class LineSender {
       input.destroy();
     };
     this.#stopReading = stopReading;
-    const { encoding, format } = this.#options;
-    // The client may not know the topic's limit yet.
-    const bytesMax = lineBytesMaxFor(limits.largeRecordBytes);
+    const { read, format } = this.#options;
     interrupted.addEventListener("abort", stopReading, { once: true });
     try {
-      for await (const group of encoding === "binary" ? binaryLines(input, undefined, bytesMax) : textLines(input, encoding, bytesMax)) {
+      for await (const group of read(input)) {
         for (const line of group) {
           if (this.fatalError !== undefined) return;
-          this.#lineNumber += 1;
-          if (isBlank(line, format)) continue;
+          if (isBlank(line.text, format)) continue;
           this.#sendLine(line);
           await this.#untilInFlightBelow(LINES_IN_FLIGHT_MAX);
         }
@@ -78,8 +72,7 @@ export class LineSender {
     }
   }
 
-  #sendLine(line: Buffer): void {
-    const number = this.#lineNumber;
+  #sendLine({ number, text: line }: NumberedLine): void {
     this.#inFlight += 1;
     this.#sendRecord(line).then(
       () => {

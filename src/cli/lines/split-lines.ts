@@ -2,7 +2,7 @@ import { isUtf8 } from "node:buffer";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { formatBytes } from "../../config/units.js";
-import { decodeText } from "./decode-text.js";
+import type { DecodedText } from "./decode-text.js";
 
 const NEWLINE = 10;
 const RETURN = 13;
@@ -11,21 +11,32 @@ const BYTE_ORDER_MARK = Buffer.from("\uFEFF");
  * Reading ends with an error if a line has not ended after this many bytes. This is more than the limit for records, so
  * that the client refuses a record that is slightly too large. The client's error names the limit that applies.
  */
-export const lineBytesMaxFor = (recordBytesMax = 0): number => Math.max(limits.requestBytes, recordBytesMax + limits.recordBytes);
+const lineBytesMaxFor = (recordBytesMax = 0): number => Math.max(limits.requestBytes, recordBytesMax + limits.recordBytes);
+/** The client may not know the topic's limit yet. */
+export const INPUT_BYTES_MAX = lineBytesMaxFor(limits.largeRecordBytes);
 /** The maximum length of the text that an error message shows before an invalid byte. */
 const CONTEXT_CHARACTERS_MAX = 20;
 
+/** The text of a record, and the line of the input in which it begins. */
+export interface NumberedLine {
+  readonly number: number;
+  readonly text: Buffer;
+}
+
+export async function* numbered(groups: AsyncIterable<Buffer[]>): AsyncGenerator<NumberedLine[]> {
+  let number = 0;
+  for await (const group of groups) yield group.map((text) => ({ number: ++number, text }));
+}
+
 /**
- * Converts a text to UTF-8, and yields its lines in groups as they arrive. Lines end with `\n` or `\r\n`, or with `\r`
+ * Yields the lines of a text in groups as they arrive. Lines end with `\n` or `\r\n`, or with `\r`
  * if the text contains no `\n`. The last line may lack a line end. Removes a byte-order mark at the start of a line. In
  * joined files, lines after the first can also have this mark.
  *
- * @param stated the encoding of a text without a byte-order mark (`decodeText`)
  * @throws QuireError RECORD_TOO_LARGE for a line that is too long, INVALID_FIELD for a line that is not text. All lines
  * before it are yielded first.
  */
-export async function* textLines(input: AsyncIterable<Buffer | string>, stated?: string, bytesMax = lineBytesMaxFor()): AsyncGenerator<Buffer[]> {
-  const { encoding, chunks } = await decodeText(input, stated);
+export async function* decodedLines({ encoding, chunks }: DecodedText, bytesMax = lineBytesMaxFor()): AsyncGenerator<Buffer[]> {
   let count = 0;
   for await (const group of binaryLines(chunks, splitAtReturns, bytesMax)) {
     const invalid = group.findIndex((line) => !isUtf8(line));

@@ -113,6 +113,21 @@ test("binary lines keep all their bytes, even without a newline at the end", asy
   assert.deepEqual(values, [Buffer.from([0, 255, 254, 13]), Buffer.from([195, 40]), Buffer.from([0, 13])]);
 });
 
+test("the rows of a table become records with keys, but none does while one is ambiguous or in a dry run", async () => {
+  cluster.createTopic("table", 1);
+  const path = join(folder, "prices.csv");
+  writeFileSync(path, "name;price\ntea;3\ncoffee;1,250\n");
+  const send = (...more: string[]) => inOwnProcess(["produce", "table", "--file", path, "--key-field", "name", ...more]);
+  const refused = await send();
+  assert.deepEqual([refused.code, /"1,250" in line 3 .* --decimal comma/.test(refused.stderr)], [2, true], refused.stderr);
+  assert.equal((await send("--decimal", "point", "--dry-run")).stdout, '{"name":"tea","price":3}\n{"name":"coffee","price":1250}\n');
+  assert.equal((await send("--decimal", "comma")).code, 0);
+  assert.deepEqual(
+    cluster.records("table").map(({ key, value }) => `${key} ${value}`),
+    ['tea {"name":"tea","price":3}', 'coffee {"name":"coffee","price":1.250}'],
+  );
+});
+
 test("records are in UTF-8 whatever the encoding of the file is, and blank lines are skipped", async () => {
   cluster.createTopic("encoded", 1);
   const path = join(folder, "export.csv");

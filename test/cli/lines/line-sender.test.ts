@@ -2,16 +2,23 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
+import { decodeText } from "../../../src/cli/lines/decode-text.js";
 import { LineSender } from "../../../src/cli/lines/line-sender.js";
+import { decodedLines, INPUT_BYTES_MAX, numbered } from "../../../src/cli/lines/split-lines.js";
 
 interface Sent {
   readonly key: string | undefined;
   readonly value: string;
 }
 
+async function* read(input: Readable) {
+  yield* numbered(decodedLines(await decodeText(input, undefined), INPUT_BYTES_MAX));
+}
+
 /** A sender for lines such as `key:value`. */
 const senderOf = (send: (record: Sent) => Promise<unknown>, failures: string[] = []): LineSender =>
   new LineSender({
+    read,
     format: { kind: "separator", separator: ":" },
     send: ({ key, value }) => send({ key: key?.toString(), value: String(value) }),
     onFailure: (message) => failures.push(message),

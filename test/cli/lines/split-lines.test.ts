@@ -4,8 +4,13 @@ import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 import iconv from "iconv-lite";
-import { binaryLines, textLines } from "../../../src/cli/lines/split-lines.js";
+import { decodeText } from "../../../src/cli/lines/decode-text.js";
+import { binaryLines, decodedLines } from "../../../src/cli/lines/split-lines.js";
 import { encodingNamed } from "../../../src/config/decoder.js";
+
+async function* textLines(input: AsyncIterable<Buffer | string>, stated?: string, bytesMax?: number) {
+  yield* decodedLines(await decodeText(input, stated), bytesMax);
+}
 
 const collect = async (chunks: readonly (string | Buffer)[], encoding?: string): Promise<string[]> => {
   const found: string[] = [];

@@ -1,0 +1,103 @@
+/** Finds the delimiter and the header of a table from its first rows. */
+import { QuireError } from "../../base/errors.js";
+import { csvRows, type Dialect, isFilled, type Row } from "./csv-rows.js";
+import { type HeldText, refusal } from "./held-text.js";
+
+const DELIMITERS = [",", ";", "\t", "|"];
+const SAMPLE_ROWS = 200;
+const TITLE_ROWS_MAX = 10;
+/** Numbers, dates, times, mail addresses, URLs and JSON are no names of columns. */
+const VALUE = /^[-+]?\d[\d\s.,:/TZ+-]*$|^[^\s@]+@[^\s@]+$|^\w+:\/\/|^\{/;
+
+export interface LayoutChoices {
+  readonly delimiter?: string | undefined;
+  readonly headerLine?: number | undefined;
+}
+
+export interface Layout extends Dialect {
+  readonly header: Row;
+  readonly hasTitle: boolean;
+  /** A cell of the header that is more likely a value than a name. */
+  readonly doubt: string | undefined;
+  /** The first row has values in the same columns as the next ones. */
+  readonly lacksHeader: boolean;
+}
+
+interface Reading {
+  readonly delimiter: string;
+  readonly rows: readonly Row[];
+  readonly headerAt: number;
+  /** The rows that have as many cells as the header. 0 unless these are several. */
+  readonly fitting: number;
+}
+
+const widthOf = ({ cells }: Row): number => cells.findLastIndex(isFilled) + 1;
+const isWide = ({ cells }: Row): boolean => cells.filter(isFilled).length > 1;
+const valueIn = ({ cells }: Row): string | undefined => cells.find((cell) => VALUE.test(cell.trim()));
+
+/** Returns undefined for a text without rows. @throws QuireError INVALID_FIELD */
+export async function findLayout(text: HeldText, choices: LayoutChoices): Promise<Layout | undefined> {
+  const readings: Reading[] = [];
+  for (const delimiter of choices.delimiter ?? DELIMITERS)
+    readings.push(readingOf(delimiter, await sampleOf(text, delimiter, choices.headerLine ?? 1), choices));
+  const { delimiter, rows, headerAt } = bestOf(readings);
+  const [header, next, further] = rows.slice(headerAt);
+  if (choices.headerLine !== undefined && header?.line !== choices.headerLine)
+    throw refusal(`no row begins in line ${choices.headerLine}; correct --header-line`);
+  if (header === undefined) return undefined;
+  const isSpaced = delimiter !== "\t" && header.cells.length > 1 && header.cells.slice(1).every((cell) => cell.startsWith(" "));
+  const layout = { delimiter, isSpaced, header, hasTitle: headerAt > 0, doubt: undefined, lacksHeader: false };
+  if (choices.headerLine !== undefined) return layout;
+  if (next?.followsBlank && further?.followsBlank === false && next.cells.every(isFilled) && valueIn(next) === undefined) {
+    throw refusal(`the header may be in line ${header.line} or in line ${next.line}; choose one, such as --header-line ${next.line}`);
+  }
+  const others = rows.slice(headerAt + 1).filter((row) => !repeats(row, header));
+  const shapeOf = ({ cells }: Row): string => String(cells.map((cell) => VALUE.test(cell.trim())));
+  const lacksHeader = others.slice(0, 2).every((row) => shapeOf(row) === shapeOf(header));
+  return {
+    ...layout,
+    lacksHeader,
+    doubt: valueIn(header) ?? header.cells.find((cell, at) => isFilled(cell) && others.some(({ cells }) => cells[at] === cell)),
+  };
+}
+
+export const repeats = (row: Row, header: Row): boolean => header.cells.every((cell, at) => cell.trim() === row.cells[at]?.trim());
+
+async function sampleOf(text: HeldText, delimiter: string, fromLine: number): Promise<Row[]> {
+  const rows: Row[] = [];
+  try {
+    for await (const group of csvRows(text.chunks(), { delimiter, isSpaced: false })) {
+      rows.push(...group.filter(({ line }) => line >= fromLine).slice(0, SAMPLE_ROWS - rows.length));
+      if (rows.length === SAMPLE_ROWS) break;
+    }
+  } catch (thrown) {
+    // A wrong delimiter can leave a quote open. A true mistake comes again when all rows are read.
+    if (!(thrown instanceof QuireError) || (rows.length === 0 && fromLine === 1)) throw thrown;
+  }
+  return rows;
+}
+
+function readingOf(delimiter: string, rows: readonly Row[], { headerLine }: LayoutChoices): Reading {
+  const headerAt = headerLine === undefined ? headerIn(rows) : 0;
+  const width = rows[headerAt]?.cells.length ?? 0;
+  return { delimiter, rows, headerAt, fitting: width > 1 ? rows.slice(headerAt).filter(({ cells }) => cells.length >= width).length : 0 };
+}
+
+/** A row of a title has one cell, or it is narrower than the header and a blank row separates them. */
+function headerIn(rows: readonly Row[]): number {
+  const first = rows.findIndex(isWide);
+  const isHeader = (row: Row, at: number): boolean =>
+    (at === first || (at > first && row.followsBlank && rows.slice(0, at).every((above) => widthOf(above) < widthOf(row)))) &&
+    valueIn(row) === undefined &&
+    2 * rows.slice(at + 1).filter(({ cells }) => cells.length >= widthOf(row)).length >= Math.max(1, rows.length - at - 1);
+  return first < 0 ? 0 : Math.max(0, rows.slice(0, TITLE_ROWS_MAX + 1).findLastIndex(isHeader));
+}
+
+function bestOf(readings: readonly Reading[]): Reading {
+  const [best, second] = readings.toSorted((a, b) => b.fitting - a.fitting) as [Reading, Reading?];
+  // A single column, whose cells may contain decimal commas.
+  if (best.fitting === 0) return readings.find(({ rows }) => rows.every(({ cells }) => cells.length === 1)) ?? best;
+  if (second?.fitting !== best.fitting) return best;
+  const [one, other] = [best, second].map(({ delimiter }) => (delimiter === "\t" ? "tab" : `'${delimiter}'`));
+  throw refusal(`both ${one} and ${other} may separate the columns; choose one, such as --delimiter ${other}`);
+}

@@ -1,0 +1,45 @@
+import { parse } from "csv-parse";
+import { formatBytes } from "../../config/units.js";
+import { INPUT_BYTES_MAX } from "../lines/split-lines.js";
+import { lineBreaksIn, refusal } from "./held-text.js";
+
+export interface Row {
+  /** Its first line. */
+  readonly line: number;
+  readonly cells: readonly string[];
+  readonly followsBlank: boolean;
+}
+
+export interface Dialect {
+  readonly delimiter: string;
+  /** Spaces follow the delimiters, as in a typed file. */
+  readonly isSpaced: boolean;
+}
+
+export const isFilled = (cell: string): boolean => cell.trim() !== "";
+
+/** Yields the rows that have content. @throws QuireError INVALID_FIELD, after the rows before the mistake */
+export async function* csvRows(chunks: AsyncIterable<Buffer>, { delimiter, isSpaced }: Dialect): AsyncGenerator<Row[]> {
+  const rows: Row[] = [];
+  let [line, followsBlank] = [1, false];
+  const take = (cells: string[]): null => {
+    const hasContent = cells.some(isFilled);
+    if (hasContent) rows.push({ line, cells, followsBlank });
+    followsBlank = !hasContent;
+    line += 1 + lineBreaksIn(cells.join());
+    return null;
+  };
+  const lenient = { bom: true, record_delimiter: ["\r\n", "\n", "\r"], relax_column_count: true, relax_quotes: true };
+  // The callbacks below get the errors too.
+  const parser = parse({ ...lenient, delimiter, ltrim: isSpaced, max_record_size: INPUT_BYTES_MAX, on_record: take }).on("error", () => {});
+  let failure: unknown;
+  for await (const chunk of chunks) {
+    failure = await new Promise((resolve) => parser.write(chunk, resolve));
+    yield rows.splice(0);
+    if (failure) break;
+  }
+  failure ||= await new Promise((resolve) => parser.end((error?: Error) => resolve(error)));
+  yield rows;
+  if (failure)
+    throw refusal(`the row in line ${line} does not end within the file or within ${formatBytes(INPUT_BYTES_MAX)}; check that its quotes are closed`);
+}

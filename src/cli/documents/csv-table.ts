@@ -1,0 +1,68 @@
+import type { NumberedLine } from "../lines/split-lines.js";
+import { Column, type DecimalMark, TEXT } from "./csv-column.js";
+import { type Layout, repeats } from "./csv-layout.js";
+import { csvRows, isFilled, type Row } from "./csv-rows.js";
+import { type HeldText, refusal } from "./held-text.js";
+
+export interface TableChoices {
+  readonly decimal?: DecimalMark | undefined;
+  readonly textColumns?: readonly string[] | undefined;
+}
+
+export interface Table {
+  readonly description: string;
+  /** Yields each row as a JSON object. */
+  readonly records: () => AsyncGenerator<NumberedLine[]>;
+}
+
+/** Reads all rows to find the types of the columns. @throws QuireError INVALID_FIELD */
+export async function readTable(text: HeldText, layout: Layout, { decimal, textColumns = [] }: TableChoices, keyField: string | undefined): Promise<Table> {
+  const { header, delimiter, hasTitle } = layout;
+  const names = namesOf(layout, [...textColumns, ...(keyField === undefined ? [] : [keyField])]);
+  const columns = names.map((name) => new Column(name));
+  const rows = async function* (): AsyncGenerator<Row[]> {
+    for await (const group of csvRows(text.chunks(), layout)) yield group.filter(({ line }) => line > header.line);
+  };
+  let hasQuotedComma = false;
+  for await (const group of rows()) {
+    for (const row of group) {
+      checkRow(row, header);
+      hasQuotedComma ||= row.cells.some((cell) => /\d,\d/.test(cell));
+      for (const [at, column] of columns.entries()) column.see(row.cells[at] ?? "", row.line);
+    }
+  }
+  const marks = new Set(columns.flatMap((column) => (textColumns.includes(column.name) ? [] : column.marks)));
+  // Programs that write decimal commas choose another delimiter, or quote their numbers.
+  if (marks.size === 0 && delimiter === "," && names.length > 1 && !hasQuotedComma) marks.add("point");
+  const known = { stated: decimal, usual: marks.size === 1 ? [...marks][0] : undefined };
+  const fields = columns.flatMap((column, at) => {
+    if (column.isEmpty && !isFilled(header.cells[at] ?? "")) return [];
+    return { at, name: JSON.stringify(column.name), ...(textColumns.includes(column.name) ? TEXT : column.type(known)) };
+  });
+  const jsonOf = ({ cells }: Row): string => `{${fields.map((field) => `${field.name}:${field.jsonOf(cells[field.at] ?? "")}`).join()}}`;
+  return {
+    description: `Columns in line ${header.line}${hasTitle ? ", below a title" : ""}: ${fields.map(({ name, description }) => `${name} (${description})`).join(", ")}`,
+    async *records() {
+      for await (const group of rows()) yield group.map((row) => ({ number: row.line, text: Buffer.from(jsonOf(row)) }));
+    },
+  };
+}
+
+function namesOf({ header, isSpaced }: Layout, wanted: readonly string[]): string[] {
+  // The header was read before the spaces were known, so its quotes are still there.
+  const names = header.cells.map((cell, at) => (isSpaced ? cell.trim().replace(/^"(.*)"$/, "$1") : cell.trim()) || `column${at + 1}`);
+  const seen = new Set<string>();
+  const twice = names.find((name) => seen.size === seen.add(name).size);
+  if (twice !== undefined) throw refusal(`line ${header.line} has two columns named ${JSON.stringify(twice)}; rename one`);
+  const unknown = wanted.find((name) => !seen.has(name));
+  if (unknown !== undefined) throw refusal(`no column is named ${JSON.stringify(unknown)}; line ${header.line} has ${JSON.stringify(names).slice(1, -1)}`);
+  return names;
+}
+
+function checkRow(row: Row, header: Row): void {
+  const { line, cells } = row;
+  if (header.cells.length > 1 && repeats(row, header)) throw refusal(`line ${line} repeats the header; remove it`);
+  if (cells.length > header.cells.findLastIndex(isFilled) && cells.findLastIndex(isFilled) < header.cells.length) return;
+  const remedy = "correct the row, quote cells that contain the delimiter, or name the header with --header-line";
+  throw refusal(`the header in line ${header.line} has ${header.cells.length} cells, but line ${line} has ${cells.length}; ${remedy}`);
+}

@@ -1,0 +1,39 @@
+/** Decides whether the input of `quire produce` is a stream of lines, or a document that is checked as a whole. */
+import { decodeText } from "../lines/decode-text.js";
+import { binaryLines, decodedLines, INPUT_BYTES_MAX, type NumberedLine, numbered } from "../lines/split-lines.js";
+import type { DocumentKind, DocumentOptions } from "./read-document.js";
+
+export interface InputOptions extends DocumentOptions {
+  readonly fileName: string;
+  readonly kind?: "lines" | "csv" | "json" | undefined;
+  /** The encoding of a text without a byte-order mark; `binary` leaves bytes unchanged. */
+  readonly encoding?: string | undefined;
+}
+
+/** Yields the text of each record. @throws QuireError INVALID_FIELD, RECORD_TOO_LARGE */
+export async function* readInput(input: AsyncIterable<Buffer | string>, options: InputOptions): AsyncGenerator<NumberedLine[]> {
+  if (options.encoding === "binary") return yield* numbered(binaryLines(input, undefined, INPUT_BYTES_MAX));
+  const { encoding, chunks } = await decodeText(input, options.encoding);
+  const rest = chunks[Symbol.asyncIterator]();
+  const start: Buffer = (await rest.next()).value ?? Buffer.alloc(0);
+  const all = async function* (): AsyncGenerator<Buffer> {
+    yield start;
+    yield* { [Symbol.asyncIterator]: () => rest };
+  };
+  const [decoded, kind] = [{ encoding, chunks: all() }, options.kind ?? kindOf(start.toString().trim(), options)];
+  if (kind === "lines") yield* numbered(decodedLines(decoded, INPUT_BYTES_MAX));
+  else yield* (await import("./read-document.js")).readDocument(decoded, kind, options);
+}
+
+/** A pipe may never end, and its lines may look like anything. So it is a document only if its first line cannot be the record that was meant. */
+function kindOf(start: string, { fileName, format }: InputOptions): DocumentKind | "lines" {
+  if (format.kind === "separator") return "lines";
+  const [first = "", second] = start.split(/[\r\n]+/, 2).map((line) => line.trim());
+  const needsObjects = format.kind === "record" || (format.kind === "field" && !/^\d+$/.test(format.field));
+  const isJsonFile = /\.json$/i.test(fileName);
+  if (first === "[" || (needsObjects && /^\[\s*[{\]]/.test(first)) || (first === "{" && (needsObjects || isJsonFile))) return "json";
+  if (isJsonFile && /^[[/`]/.test(first)) return first.endsWith("]") && second?.startsWith("[") ? "lines" : "json";
+  if (format.kind === "record" || first.startsWith("{")) return "lines";
+  if (/\.[ct]sv$/i.test(fileName)) return format.kind === "value" ? "csv-or-lines" : "csv";
+  return needsObjects && format.kind === "field" && first.split(/[,;\t|"]/).some((cell) => cell.trim() === format.field) ? "csv" : "lines";
+}

@@ -1,0 +1,35 @@
+import { QuireError } from "../../base/errors.js";
+import type { InputOptions } from "../documents/read-input.js";
+import type { LineFormat } from "../lines/parse-line.js";
+
+export const inputOptions = {
+  format: {
+    choices: ["lines", "csv", "json"],
+    requiresArg: true,
+    describe: "A record is a line, a row of a table as a JSON object, or an element of a JSON array. Default: by the file's name and first line",
+  },
+  delimiter: { type: "string", requiresArg: true, describe: "CSV: the character between cells, or tab. Default: detected" },
+  "header-line": { type: "number", requiresArg: true, describe: "CSV: the line with the names of the columns. Default: detected" },
+  decimal: { choices: ["point", "comma"], requiresArg: true, describe: "CSV: the decimal mark of numbers. Default: detected" },
+  text: { type: "string", array: true, requiresArg: true, describe: "CSV: this column stays text; can be given several times" },
+} as const;
+
+interface InputArguments extends Pick<InputOptions, "delimiter" | "decimal" | "encoding"> {
+  readonly format?: InputOptions["kind"];
+  readonly "header-line"?: number | undefined;
+  readonly text?: readonly string[] | undefined;
+}
+
+/** @throws QuireError INVALID_FIELD */
+export function inputChoicesOf(args: InputArguments, format: LineFormat): Pick<InputOptions, "kind" | "delimiter" | "headerLine" | "decimal" | "textColumns"> {
+  const invalid = (message: string) => new QuireError("INVALID_FIELD", message);
+  const ofCsv = (["delimiter", "header-line", "decimal", "text"] as const).find((name) => args[name] !== undefined);
+  const kind = args.format ?? (ofCsv && "csv");
+  if (ofCsv !== undefined && kind !== "csv") throw invalid(`--${ofCsv} is for CSV; leave it out, or use --format csv`);
+  const isDocument = kind === "csv" || kind === "json";
+  if (isDocument && format.kind === "separator") throw invalid("--key-separator is for lines; for CSV and JSON, use --key-field");
+  if (isDocument && args.encoding?.toLowerCase() === "binary") throw invalid("CSV and JSON are text; leave out --encoding binary");
+  const delimiter = args.delimiter?.replace(/^(tab|\\t)$/, "\t");
+  if (delimiter !== undefined && !/^[^"\r\n]$/u.test(delimiter)) throw invalid(`--delimiter is ${JSON.stringify(delimiter)}; give one character, or tab`);
+  return { kind, delimiter, headerLine: args["header-line"], decimal: args.decimal, textColumns: args.text };
+}
