@@ -52,6 +52,9 @@ export const RATE_MEMORY_LEVEL = 9;
 /** The controller answers whether it has issued an id. A controller of a lower level does not know the request. */
 export const ISSUED_IDS_LEVEL = 9;
 
+/** A leader answers with the first unfinished offset of a queue group. A leader of a lower level does not know the request. */
+export const QUEUE_POSITIONS_LEVEL = 9;
+
 /** The setting `abandonAfterMs` of queue groups, and the steps `unused` and `abandon`. */
 export const ABANDONED_QUEUES_LEVEL = 9;
 

@@ -158,7 +158,7 @@ interface GroupPartition extends TopicPartition {
 }
 
 /** Returns the partitions of the group's topics, sorted by topic and partition. Begins after the partition `after`. */
-function partitionsOf({ view }: Routing, group: GroupInfo, runner: GroupRunner | undefined, after: TopicPartition): GroupPartition[] {
+export function partitionsOf({ view }: Routing, group: GroupInfo, runner: GroupRunner | undefined, after: TopicPartition): GroupPartition[] {
   const names = new Set(topicsOf(group));
   for (const id of [...group.owners.keys(), ...(runner?.target?.keys() ?? [])]) {
     const topic = view.partitionOf(id)?.topic.name;

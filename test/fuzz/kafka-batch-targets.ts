@@ -1,7 +1,10 @@
 /** The parsers of Kafka's record batches, and the conversion of Quire's records to them. */
+import { systemClock } from "../../src/base/system-ports.js";
+import { FromMessageSets } from "../../src/protocols/kafka/message-sets/from-message-sets.js";
 import { offerKafkaBatch } from "../../src/protocols/kafka/records/offer-kafka-batch.js";
 import { RecordsToKafka } from "../../src/protocols/kafka/records/records-to-kafka.js";
 import { kafkaToRecords, plainKafkaToRecords } from "../../src/wire/kafka-batches/kafka-to-records.js";
+import { messageSet, resealedMessage } from "../protocols/kafka/message-sets/message-set.js";
 import { kafkaRecords } from "../protocols/kafka/records/record-arbitraries.js";
 import { kafkaBatch, type Packing, resealed } from "../support/kafka-records.js";
 import { samples, type Target } from "./target.js";
@@ -24,6 +27,13 @@ export const kafkaBatchTargets: readonly Target[] = [
     parse: offerKafkaBatch,
     refusals: ["CORRUPT_BATCH", "INVALID_FIELD", "UNSUPPORTED"],
     reseal: resealed,
+  },
+  {
+    name: "a message set of an old Kafka producer",
+    valid: () => samples(kafkaRecords).map((records, at) => messageSet(records, { magic: at % 2 })),
+    parse: (set) => new FromMessageSets(systemClock).toBatch(set),
+    refusals: ["CORRUPT_BATCH", "INVALID_FIELD", "UNSUPPORTED"],
+    reseal: resealedMessage,
   },
   converted("none", 4),
   converted("gzip", 1_032),

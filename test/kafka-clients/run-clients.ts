@@ -12,6 +12,9 @@ await runSuites("Kafka", import.meta.url, {
   kcat: [CLIENTS.kcat, "kcat"],
   "franz-go": [CLIENTS["franz-go"], "franz-go"],
   sarama: [CLIENTS.sarama, "sarama"],
+  "old-sarama": [CLIENTS["old-sarama"], "old-sarama"],
+  faust: [CLIENTS.faust, "faust"],
+  "native-groups": [CLIENTS["java-4.4"], "native-groups"],
   kafkajs: [CLIENTS.kafkajs, "kafkajs"],
   platformatic: [CLIENTS.platformatic, "platformatic"],
 });

@@ -39,10 +39,8 @@ test("a broker advertises exactly the requests and versions that docs/kafka.md l
       .split("\n## ")
       .find((text) => text.startsWith("What is served")) ?? "";
   const cells = [...section.matchAll(/^\| [a-z]+ \| (.+) \|$/gm)].map(([, cell]) => cell).join(", ");
-  // Several names can share a range. Produce is advertised from version 0, because librdkafka would not compress otherwise.
-  const documented = [...cells.matchAll(/([A-Z]\w+)(?=\D* (\d+)(?:–(\d+))?)/g)].map(
-    ([, name, min, max = min]) => `${name} ${name === "Produce" ? 0 : min}–${max}`,
-  );
+  // Several names can share a range.
+  const documented = [...cells.matchAll(/([A-Z]\w+)(?=\D* (\d+)(?:–(\d+))?)/g)].map(([, name, min, max = min]) => `${name} ${min}–${max}`);
   const { apiKeys } = await (await cluster.connect()).send(ApiVersionsClient, 4, {});
   const nameOf = (key: number) => ALL_CODECS.find(({ client }) => client.key === key)?.client.name;
   assert.deepEqual(apiKeys.map(({ apiKey, minVersion, maxVersion }) => `${nameOf(apiKey)} ${minVersion}–${maxVersion}`).sort(), documented.sort());

@@ -41,6 +41,8 @@ export async function answerRequest(dispatcher: Dispatcher, request: PartitionRe
       return await rescheduleJob(dispatcher, request);
     case "drain":
       return (await dispatcher.partition.writer.write({ kind: "drain", group: request.group })).count;
+    case "position":
+      return Math.min(dispatcher.state.nextUnfinished(0), dispatcher.partition.replica.highWatermark);
     case "resolve":
       return await resolve(dispatcher, request);
     case "join":

@@ -243,6 +243,8 @@ export interface PartitionRequests extends AmqpRequests, LookupRequests {
   /** Answers whether the job was waiting. */
   reschedule(request: { readonly offset?: number; readonly jobId?: string; readonly delayMs: number; readonly deliverAtMs: number }): boolean;
   drain(request: object): number;
+  /** Returns the first unfinished offset, at most the high watermark. From feature level 9 on. */
+  position(request: object): number;
   /** Retries or discards the given dead letters, or the first `queueLimits.jobsAtOnce` ones from the offset `from` on. */
   resolve(request: { readonly action: "retry" | "discard"; readonly offsets?: readonly number[]; readonly from?: number }): {
     readonly count: number;

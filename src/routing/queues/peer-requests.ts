@@ -57,7 +57,7 @@ export type PeerRequest<Kind extends PeerKind = PeerKind> = { [Each in Kind]: Pa
 export type PeerAnswer<Kind extends PeerKind> = ReturnType<PeerRequests[Kind]>;
 
 /** The requests that change nothing, or nothing more when they are repeated. */
-const REPEATABLE: ReadonlySet<keyof PartitionRequests> = new Set(["list", "begin", "find", "inspect", "newest", "describe", "receipt"]);
+const REPEATABLE: ReadonlySet<keyof PartitionRequests> = new Set(["list", "begin", "find", "inspect", "newest", "describe", "receipt", "position"]);
 
 const USERS_MAX = 1_000;
 

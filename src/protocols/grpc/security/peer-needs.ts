@@ -69,7 +69,16 @@ function toChange(command: QueueCommand, lookup: Lookup): Permission[] {
   }
 }
 
-const OPERATION_OF = { begin: "describe", settle: "read", receipt: "read", cancel: "alter", reschedule: "alter", resolve: "alter", drain: "delete" } as const;
+const OPERATION_OF = {
+  begin: "describe",
+  position: "describe",
+  settle: "read",
+  receipt: "read",
+  cancel: "alter",
+  reschedule: "alter",
+  resolve: "alter",
+  drain: "delete",
+} as const;
 
 function toAskPartition({ kind, group }: PartitionRequest, lookup: Lookup): Permission[] {
   if (kind === "join" || kind === "leave" || kind === "count" || kind === "get" || kind === "purge") return BROKERS_ONLY;

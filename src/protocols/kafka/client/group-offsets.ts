@@ -1,4 +1,5 @@
 /** Reads and sets the committed offsets of groups, as Kafka's tools do: without joining. */
+import { NATIVE_OFFSET_METADATA } from "../protocol/native-offset-metadata.js";
 import { FindCoordinatorClient } from "./generated/find-coordinator.js";
 import { ListGroupsClient } from "./generated/list-groups.js";
 import { OffsetCommitClient } from "./generated/offset-commit.js";
@@ -32,7 +33,7 @@ export function fetchGroupOffsets(cluster: KafkaCluster, groupId: string): Promi
     const response = await cluster.brokers.send(address, OffsetFetchClient, { groupId, topics: null }, { minVersion: 2, maxVersion: 7 });
     return succeeded(action, response).topics.flatMap(({ name: topic, partitions }) =>
       partitions
-        .filter((found) => succeeded(action, found).committedOffset >= 0)
+        .filter((found) => found.metadata !== NATIVE_OFFSET_METADATA && succeeded(action, found).committedOffset >= 0)
         .map(({ partitionIndex, committedOffset, metadata }) => ({ topic, partition: partitionIndex, offset: committedOffset, metadata: metadata ?? "" })),
     );
   });
@@ -47,7 +48,7 @@ export function commitGroupOffsets(cluster: KafkaCluster, groupId: string, offse
       .map(({ partition, offset, metadata }) => ({ partitionIndex: partition, committedOffset: offset, committedMetadata: metadata })),
   }));
   return atCoordinator(cluster, groupId, async (address) => {
-    const response = await cluster.brokers.send(address, OffsetCommitClient, { groupId, generationIdOrMemberEpoch: -1, topics });
+    const response = await cluster.brokers.send(address, OffsetCommitClient, { groupId, generationIdOrMemberEpoch: -1, topics }, { minVersion: 2 });
     for (const { name, partitions } of response.topics) {
       for (const outcome of partitions) succeeded(`setting the offset of ${groupId} in ${name}/${outcome.partitionIndex}`, outcome);
     }

@@ -92,7 +92,7 @@ export class PartitionReader {
     const bytes = Math.min(bytesMax, copyLimits.readBytes);
     const topics = [{ topic, topicId: topicId ?? ZERO_UUID, partitions: [{ partition, fetchOffset, partitionMaxBytes: bytes }] }];
     const request = { replicaId: -1, maxWaitMs: STORAGE_MS_MAX, minBytes: 0, maxBytes: bytes, isolationLevel: 1, topics };
-    const options = { isBulk: true, maxVersion: topicId === undefined ? FETCH_BY_ID_VERSION - 1 : FETCH_BY_ID_VERSION };
+    const options = { isBulk: true, minVersion: 4, maxVersion: topicId === undefined ? FETCH_BY_ID_VERSION - 1 : FETCH_BY_ID_VERSION };
     const response = succeeded(readingOf(at), await this.#cluster.brokers.send(this.#cluster.leaderOf(at), FetchClient, request, options));
     if (response.throttleTimeMs > 0) await this.#cluster.pause(Math.min(response.throttleTimeMs, THROTTLE_MS_MAX));
     return response.responses[0]?.partitions[0];

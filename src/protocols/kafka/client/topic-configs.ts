@@ -16,7 +16,7 @@ export async function topicConfigs(cluster: KafkaCluster, topics: readonly strin
     const resources = topics
       .slice(first, first + TOPICS_PER_REQUEST)
       .map((resourceName) => ({ resourceType: TOPIC_RESOURCE, resourceName, configurationKeys: keys }));
-    const { results } = await cluster.askAny((address) => cluster.brokers.send(address, DescribeConfigsClient, { resources }));
+    const { results } = await cluster.askAny((address) => cluster.brokers.send(address, DescribeConfigsClient, { resources }, { minVersion: 1 }));
     for (const result of results) found.set(result.resourceName, errorOf("reading its settings", result) ?? valuesOf(result.configs));
   }
   return found;

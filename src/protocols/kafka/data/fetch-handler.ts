@@ -7,8 +7,10 @@ import { frameBytes } from "../../../base/records/frame-codec.js";
 import type { FetchedPartition, FetchTarget, MultiFetcher } from "../../../broker/data-plane-port.js";
 import type { TopicInfo } from "../../../cluster/view.js";
 import { limitFailureLog, type ReportFailure } from "../../../tls/failure-log.js";
+import { OldConsumer } from "../message-sets/old-consumer.js";
+import { ToMessageSets } from "../message-sets/to-message-sets.js";
 import { ErrorCode } from "../protocol/error-codes.js";
-import { FETCH_BY_ID_FROM, type FetchRequest, type FetchResponse, type PartitionData, READ_COMMITTED } from "../protocol/fetch.js";
+import { FETCH_BATCHES_FROM, FETCH_BY_ID_FROM, type FetchRequest, type FetchResponse, type PartitionData, READ_COMMITTED } from "../protocol/fetch.js";
 import { gapMarker } from "../records/gap-marker.js";
 import { KafkaBatches, SLICE_BYTES } from "../records/kafka-batches.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
@@ -45,12 +47,14 @@ interface Consumer {
   bytesPerRecord: number;
   /** The factor by which conversion has enlarged that response; at least 1. The next read is shorter by it, because batches that do not fit are read again. */
   growth: number;
+  readonly old: OldConsumer;
 }
 
 /** Answers Fetch. Refuses sessions, so each request names all its partitions. */
 export class FetchHandler {
   readonly #edge: KafkaEdge;
   readonly #converted: KafkaBatches;
+  readonly #messageSets: ToMessageSets;
   readonly #consumers = new WeakMap<object, Consumer>();
   readonly #logUnreadable: ReportFailure;
   #byId = { topics: [] as readonly TopicInfo[], map: new Map<string, TopicInfo>() };
@@ -58,6 +62,7 @@ export class FetchHandler {
   constructor(edge: KafkaEdge) {
     this.#edge = edge;
     this.#converted = new KafkaBatches(edge.routing.clock);
+    this.#messageSets = new ToMessageSets(edge.routing.clock);
     this.#logUnreadable = limitFailureLog(edge.routing.clock, ({ address: partition, why }) =>
       edge.logger.warn({ partition, why }, "a Kafka consumer has met a batch that cannot be converted; it must continue at a later offset"),
     );
@@ -65,8 +70,10 @@ export class FetchHandler {
 
   async fetch(request: FetchRequest, call: KafkaCall): Promise<FetchResponse> {
     if (request.sessionId !== 0) return { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, topics: [] };
-    const { topics, wanted, isRefused } = await this.#lookUp(request, call);
+    const { topics, wanted: asked, isRefused } = await this.#lookUp(request, call);
     const consumer = this.#consumerOf(call);
+    const isOld = call.version < FETCH_BATCHES_FROM;
+    const wanted = isOld ? consumer.old.arrange(asked) : asked;
     const recordsMax = call.perSecond("recordsOutPerSecond");
     const bytesMax = Math.min(request.maxBytes, RESPONSE_BYTES_MAX, call.perSecond("bytesOutPerSecond"), recordsMax * consumer.bytesPerRecord);
     // Kafka's Java consumer sends a request without partitions when it closes, and waits for the response.
@@ -82,7 +89,8 @@ export class FetchHandler {
       else {
         setRange(partition.data, outcome);
         const { frames, nextOffset } = outcome;
-        if (frames.length > 0) await this.#fill(partition, frames, load);
+        if (frames.length > 0) await this.#fill(partition, frames, load, call.version);
+        else if (nextOffset > partition.offset && isOld) consumer.old.noteGap(partition, nextOffset);
         else if (nextOffset > partition.offset) partition.data.batches.push(gapMarker({ from: partition.offset, to: nextOffset }, call.version));
       }
     }
@@ -123,13 +131,21 @@ export class FetchHandler {
     return this.#edge.routing.view.topic(topic)?.topicId === topicId && (permissions?.allows({ operation: "read", resource: "topic", name: topic }) ?? true);
   }
 
-  async #fill({ topic, topicId, partition, data }: Wanted, frames: readonly Frame[], load: Load): Promise<void> {
+  async #fill({ topic, topicId, partition, data, offset, bytesMax }: Wanted, frames: readonly Frame[], load: Load, fetchVersion: number): Promise<void> {
+    const partitionEnd = Math.min(load.bytes + bytesMax, load.bytesMax);
     for (const frame of frames) {
       if (load.bytes > 0 && load.bytes >= load.bytesMax) return;
       if (load.records >= load.recordsMax) return;
       let bytes = frame.body;
+      let count = frame.batch.recordCount;
+      let isCut = false;
       try {
         if (frame.bodyFormat !== BodyFormat.kafkaBatch) bytes = await this.#convert(frame, `${topicId}/${partition}`, load);
+        if (fetchVersion < FETCH_BATCHES_FROM) {
+          const messages = { partition: `${topicId}/${partition}`, fetchVersion, offset, bytesMax: partitionEnd - load.bytes };
+          ({ bytes, count, isCut } = await this.#messageSets.messagesOf(frame, bytes, messages));
+          if (data.batches.length > 0 && bytes.length > messages.bytesMax) return;
+        }
       } catch (thrown) {
         if (!(thrown instanceof QuireError)) throw thrown;
         if (data.batches.length > 0) return;
@@ -145,7 +161,8 @@ export class FetchHandler {
       data.batches.push({ baseOffset: frame.baseOffset, leaderEpoch: frame.term, bytes });
       load.bytes += bytes.length;
       load.storedBytes += frameBytes(frame);
-      load.records += frame.batch.recordCount;
+      load.records += count;
+      if (isCut) return;
     }
   }
 
@@ -160,7 +177,12 @@ export class FetchHandler {
   }
 
   #consumerOf({ connection }: KafkaCall): Consumer {
-    const consumer = this.#consumers.get(connection) ?? { fetcher: this.#edge.routing.dataPlane.multiFetcher(), bytesPerRecord: 1, growth: 1 };
+    const consumer = this.#consumers.get(connection) ?? {
+      fetcher: this.#edge.routing.dataPlane.multiFetcher(),
+      bytesPerRecord: 1,
+      growth: 1,
+      old: new OldConsumer(),
+    };
     this.#consumers.set(connection, consumer);
     return consumer;
   }

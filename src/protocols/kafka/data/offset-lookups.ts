@@ -50,13 +50,21 @@ export async function listOffsets(routing: Routing, request: ListOffsetsRequest,
     }
     // Later versions have further values. Some clients send them in any version.
     if (timestamp < LARGEST_TIMESTAMP) return { errorCode: ErrorCode.UNSUPPORTED_VERSION };
+    // Version 0 answers with the end if no record is that late. The end is read first, so that no record is skipped that arrives during the search.
+    const end = call.version === 0 ? (await dataPlane.confirmedRange(at)).highWatermark : undefined;
     const search: Search = (timestampMs, from = 0) => firstRecordFrom(routing, at, { timestampMs, offset: from }, call);
-    return await (timestamp === LARGEST_TIMESTAMP ? recordWithLargestTimestamp(search) : search(timestamp));
+    const found = await (timestamp === LARGEST_TIMESTAMP ? recordWithLargestTimestamp(search) : search(timestamp));
+    return found === NOT_FOUND && end !== undefined ? { offset: end } : found;
   });
   return {
     topics: topics.map(({ name, partitions }) => ({
       name,
-      partitions: partitions.map(({ asked, errorCode, found }) => ({ partitionIndex: asked.partitionIndex, errorCode, ...found })),
+      partitions: partitions.map(({ asked, errorCode, found }) => ({
+        partitionIndex: asked.partitionIndex,
+        errorCode,
+        ...found,
+        ...(call.version === 0 && found?.offset !== undefined && asked.maxNumOffsets > 0 && { oldStyleOffsets: [found.offset] }),
+      })),
     })),
   };
 }

@@ -8,8 +8,9 @@ import { EdgeMetrics } from "../../../routing/edge-metrics.js";
 import { isMissing } from "../../../routing/topic-lookup.js";
 import { producerIdRefusal } from "../../../security/producer-id-refusal.js";
 import { limitFailureLog, type ReportFailure } from "../../../tls/failure-log.js";
+import { FromMessageSets, isMessageSet } from "../message-sets/from-message-sets.js";
 import { ErrorCode } from "../protocol/error-codes.js";
-import { type PartitionResult, PRODUCE_VERSION_MIN, type ProduceRequest, type ProduceResponse } from "../protocol/produce.js";
+import type { PartitionResult, ProduceRequest, ProduceResponse } from "../protocol/produce.js";
 import { LargestTimestamps } from "../records/largest-timestamps.js";
 import { type OfferedKafkaBatch, offerKafkaBatch } from "../records/offer-kafka-batch.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
@@ -38,12 +39,14 @@ export class ProduceHandler {
   readonly #metrics: EdgeMetrics;
   readonly #logRefusal: ReportFailure;
   readonly #timestamps: LargestTimestamps;
+  readonly #messageSets: FromMessageSets;
   readonly #lines = new WeakMap<object, Line>();
 
   constructor(edge: KafkaEdge) {
     this.#edge = edge;
     this.#metrics = new EdgeMetrics(edge.metrics);
     this.#timestamps = new LargestTimestamps(edge.routing.clock);
+    this.#messageSets = new FromMessageSets(edge.routing.clock);
     this.#logRefusal = limitFailureLog(edge.routing.clock, (fields) => edge.logger.warn(fields, "refused a batch of a Kafka client"));
   }
 
@@ -86,7 +89,7 @@ export class ProduceHandler {
     const batches: Admitted["batches"] = [];
     try {
       for (const { name, partitions } of request.topics) {
-        const refusal = requestRefusal(request, call) || topicRefusal(call, "write", name);
+        const refusal = requestRefusal(request) || topicRefusal(call, "write", name);
         const errorCode = typeof refusal === "number" ? refusal : await refusal;
         const results: PartitionResult[] = [];
         topics.push({ name, partitions: results });
@@ -100,7 +103,10 @@ export class ProduceHandler {
           }
           let waiting: Promise<void> | undefined;
           const outcome = new Promise<Outcome>((done) => {
-            waiting = this.#write(request, call, { topic: name, partition: index, records }, done);
+            const written = { topic: name, partition: index, records: records ?? NO_RECORDS };
+            waiting = isMessageSet(written.records, call.version)
+              ? this.#writeMessages(request, call, written, done)
+              : this.#write(request, call, written, done);
           });
           batches.push({ topic: name, result, outcome });
           if (waiting !== undefined) await waiting;
@@ -110,6 +116,16 @@ export class ProduceHandler {
       line.length -= 1;
     }
     return { response: { topics }, batches };
+  }
+
+  async #writeMessages(request: ProduceRequest, call: KafkaCall, written: Written, done: (outcome: Outcome) => void): Promise<void> {
+    try {
+      await this.#write(request, call, { ...written, records: await this.#messageSets.toBatch(written.records) }, done);
+    } catch (thrown) {
+      // A failed conversion has cost time too.
+      call.charge({ bytesInPerSecond: written.records.length });
+      done(thrown instanceof InvariantError ? thrown : toQuireError(thrown));
+    }
   }
 
   /** Returns a promise if the batch has not reached the data plane yet. */
@@ -123,7 +139,7 @@ export class ProduceHandler {
       return undefined;
     };
     try {
-      const batch = offerKafkaBatch(records ?? NO_RECORDS);
+      const batch = offerKafkaBatch(records);
       this.#checkProducer(batch, call);
       call.charge({ bytesInPerSecond: batch.body.length, recordsInPerSecond: batch.recordCount });
       return batch.lacksMaxTimestamp ? this.#timestamps.complete(batch).then(pass).catch(fail) : pass(batch);
@@ -161,10 +177,9 @@ interface Admitted {
 interface Written {
   readonly topic: string;
   readonly partition: number;
-  readonly records: Buffer | null;
+  readonly records: Buffer;
 }
 
-function requestRefusal({ acks }: ProduceRequest, { version }: KafkaCall): number {
-  if (version < PRODUCE_VERSION_MIN) return ErrorCode.UNSUPPORTED_VERSION;
+function requestRefusal({ acks }: ProduceRequest): number {
   return ACKS[acks] === undefined ? ErrorCode.INVALID_REQUIRED_ACKS : ErrorCode.NONE;
 }

@@ -11,6 +11,13 @@ import type { KafkaCall } from "../server/api.js";
 import { lookUpPartitions } from "../transactions/look-up-partitions.js";
 import type { GroupEdge } from "./group-edge.js";
 
+/** The time that version 1 states is ignored: an offset expires by the broker's clock. */
+type Commit = Omit<OffsetCommitRequestPartition, "commitTimestamp">;
+
+interface Commits extends Pick<OffsetCommitRequest, "groupId" | "retentionTimeMs"> {
+  readonly topics: readonly { readonly name: string; readonly partitions: readonly Commit[] }[];
+}
+
 export function offsetCommit(edge: GroupEdge, request: OffsetCommitRequest, call: KafkaCall): Promise<OffsetCommitResponse> {
   const { groupId } = request;
   return putOffsets(edge, request, call, async (offsets) => {
@@ -39,7 +46,7 @@ const committerOf = (request: OffsetCommitRequest | TxnOffsetCommitRequest, isTr
   isTransactional,
 });
 
-const responseOf = ({ topics }: Pick<OffsetCommitRequest, "topics">, codeOf: (item: OffsetCommitRequestPartition) => number): OffsetCommitResponse => ({
+const responseOf = ({ topics }: Pick<Commits, "topics">, codeOf: (item: Commit) => number): OffsetCommitResponse => ({
   topics: topics.map(({ name, partitions }) => ({
     name,
     partitions: partitions.map((item) => ({ partitionIndex: item.partitionIndex, errorCode: codeOf(item) })),
@@ -49,12 +56,12 @@ const responseOf = ({ topics }: Pick<OffsetCommitRequest, "topics">, codeOf: (it
 /** Checks the offsets of a request, and passes the valid ones to `put`. */
 function putOffsets(
   edge: GroupEdge,
-  request: OffsetCommitRequest,
+  request: Commits,
   call: KafkaCall,
   put: (offsets: readonly OffsetToCommit[]) => Promise<Refusal | undefined>,
 ): Promise<OffsetCommitResponse> {
   const { groupId, topics } = request;
-  const refused = new Map<OffsetCommitRequestPartition, number>();
+  const refused = new Map<Commit, number>();
   const answer = (errorCode: number): OffsetCommitResponse => responseOf(request, (item) => refused.get(item) ?? errorCode);
   return edge.withGroup(call, { operation: "read", groupId }, answer, async () => {
     const find = await lookUpPartitions(edge.routing, "read", topics, call);

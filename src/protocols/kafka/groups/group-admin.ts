@@ -1,5 +1,6 @@
 /** DescribeGroups, ListGroups and DeleteGroups. */
 import { maySee } from "../../../base/call-context.js";
+import { QuireError } from "../../../base/errors.js";
 import { ClassicMembership } from "../../../broker/kafka-groups/classic/classic-membership.js";
 import type { KafkaGroupCoordinator } from "../../../broker/kafka-groups/kafka-group-coordinator.js";
 import { mapSome } from "../../../routing/map-some.js";
@@ -12,6 +13,7 @@ import { authorizedOperations } from "../server/authorized-operations.js";
 import type { GroupEdge } from "./group-edge.js";
 
 const GROUPS_AT_A_TIME = 256;
+const LOADING: ListGroupsResponse = { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS };
 
 export async function describeGroups(edge: GroupEdge, request: DescribeGroupsRequest, call: KafkaCall): Promise<DescribeGroupsResponse> {
   const groups = await mapSome([...new Set(request.groups)], GROUPS_AT_A_TIME, (groupId) =>
@@ -19,8 +21,8 @@ export async function describeGroups(edge: GroupEdge, request: DescribeGroupsReq
       call,
       { operation: "describe", groupId },
       (errorCode) => ({ groupId, errorCode }),
-      (coordinator) => ({
-        ...describe(coordinator, groupId),
+      async (coordinator) => ({
+        ...(edge.showsNative(coordinator, groupId, call) ? await edge.native.describe(groupId, call) : describe(coordinator, groupId)),
         ...(request.includeAuthorizedOperations && { authorizedOperations: authorizedOperations(call, "group", groupId) }),
       }),
     ),
@@ -52,14 +54,26 @@ function describe(coordinator: KafkaGroupCoordinator, groupId: string): Describe
 }
 
 /** Lists the groups that this broker coordinates. Clients ask every broker. */
-export function listGroups({ routing }: GroupEdge, { statesFilter, typesFilter }: ListGroupsRequest, call: KafkaCall): ListGroupsResponse {
+export async function listGroups(
+  { routing, native }: GroupEdge,
+  { statesFilter, typesFilter }: ListGroupsRequest,
+  call: KafkaCall,
+): Promise<ListGroupsResponse> {
   const { kafkaGroups } = routing.dataPlane;
-  if (!routing.view.ready || kafkaGroups.isLoading) return { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS };
+  if (!routing.view.ready) return LOADING;
+  const names = await native.namesHere(call).catch((thrown: unknown) => {
+    if (!(thrown instanceof QuireError)) throw thrown;
+    return undefined;
+  });
+  if (names === undefined || kafkaGroups.isLoading) return LOADING;
   const [hasState, hasType] = [matcherOf(statesFilter), matcherOf(typesFilter)];
-  const groups = kafkaGroups
-    .coordinators()
-    .flatMap((coordinator) => coordinator.list())
-    .filter(({ groupId, state, type }) => hasState(state) && hasType(type) && maySee(call, "group", groupId));
+  const ofKafka = kafkaGroups.coordinators().flatMap((coordinator) => coordinator.list());
+  const taken = new Set(ofKafka.map(({ groupId }) => groupId));
+  // Lag exporters ignore share groups, so a queue group has that type only in a list without classic groups.
+  const asShare = !hasType("classic");
+  const shown = names.filter((name) => (asShare ? native.queuesOf(name, call).length > 0 : !taken.has(name)));
+  const ofQuire = (await native.summarize(shown, call)).map((group) => (asShare ? { ...group, type: "share", protocolType: "share" } : group));
+  const groups = [...ofKafka, ...ofQuire].filter(({ groupId, state, type }) => hasState(state) && hasType(type) && maySee(call, "group", groupId));
   return { groups: groups.map(({ groupId, protocolType, state, type }) => ({ groupId, protocolType, groupState: state, groupType: type })) };
 }
 

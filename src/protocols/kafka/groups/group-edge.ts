@@ -5,6 +5,7 @@ import type { Routing } from "../../../routing/routing.js";
 import { ErrorCode } from "../protocol/error-codes.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 import { toErrorCode } from "../server/to-error-code.js";
+import { NativeGroups } from "./native-groups.js";
 
 /** The minimum time between two log lines about the same kind of refusal. */
 const LOG_PAUSE_MS = 10_000;
@@ -12,11 +13,13 @@ const LOG_PAUSE_MS = 10_000;
 /** What the handlers of groups share. */
 export class GroupEdge {
   readonly routing: Routing;
+  readonly native: NativeGroups;
   readonly #edge: KafkaEdge;
   readonly #loggedMs = new Map<Refusal["refusal"], number>();
 
   constructor(edge: KafkaEdge) {
     this.routing = edge.routing;
+    this.native = new NativeGroups(edge.routing);
     this.#edge = edge;
   }
 
@@ -39,6 +42,11 @@ export class GroupEdge {
       // Before its first group, a cluster has no coordinators. FindCoordinator creates them.
       return refuse(thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND" ? ErrorCode.NOT_COORDINATOR : toErrorCode(thrown, "group"));
     }
+  }
+
+  /** Whether a name stands for Quire's own groups. A Kafka group with that name takes precedence. */
+  showsNative(coordinator: KafkaGroupCoordinator, groupId: string, call: KafkaCall): boolean {
+    return coordinator.summary(groupId) === undefined && this.native.has(groupId, call);
   }
 
   /** Returns the code of an outcome. The responses of groups have no field for a text, so the message of a refusal goes to the log. */

@@ -11,6 +11,7 @@ import type {
 } from "../protocol/generated/offset-fetch.js";
 import type { KafkaCall } from "../server/api.js";
 import type { GroupEdge } from "./group-edge.js";
+import type { FetchedOffset } from "./native-groups.js";
 
 /** The first versions with a feature. */
 const FROM = { groupError: 2, severalGroups: 8 } as const;
@@ -69,12 +70,18 @@ function fetchGroup(edge: GroupEdge, query: Query, requireStable: boolean, call:
     const refusal =
       memberId === null && memberEpoch < 0 ? undefined : coordinator.membership(groupId)?.checkFetch?.({ memberId: memberId ?? "", epoch: memberEpoch });
     if (refusal !== undefined) return refuse(edge.codeOf(groupId, refusal));
-    const offsets = coordinator.offsets(groupId, wanted);
+    // A consumer that assigns its own partitions has no group before its first commit. It must not begin at the offsets of a Quire group.
+    const isConsumer = requireStable && asked !== null;
+    const offsets: readonly FetchedOffset[] =
+      !isConsumer && edge.showsNative(coordinator, groupId, call)
+        ? await edge.native.offsets(groupId, ({ topic, partition }) => asked === null || asked.get(topic)?.has(partition) === true, call)
+        : coordinator.offsets(groupId, wanted);
     const byName = new Map(offsets.map((each) => [`${each.topic}/${each.partition}`, each]));
     const topics = topicsOf(asked ?? visible(offsets, call), (topic, partitionIndex) => {
       const found = byName.get(`${topic}/${partitionIndex}`);
       if (denied.has(topic)) return noOffset(partitionIndex, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
       if (found === undefined) return noOffset(partitionIndex, ErrorCode.NONE);
+      if (found.isUnavailable) return { ...noOffset(partitionIndex, ErrorCode.LEADER_NOT_AVAILABLE), metadata: found.metadata };
       if (found.isHeld && requireStable) return noOffset(partitionIndex, ErrorCode.UNSTABLE_OFFSET_COMMIT);
       return { partitionIndex, committedOffset: found.offset, committedLeaderEpoch: found.leaderEpoch, metadata: found.metadata };
     });

@@ -1,5 +1,6 @@
 /** The broker's side of Fetch. Written by hand, because the stored batches are sent as they are, without a copy. */
 import type { ApiCodec } from "./api-codec.js";
+import { ErrorCode } from "./error-codes.js";
 import type { KafkaReader } from "./reader.js";
 import type { KafkaWriter } from "./writer.js";
 
@@ -41,17 +42,22 @@ export interface PartitionData {
   readonly batches: PlacedBatch[];
 }
 
-/** A whole record batch. Its base offset and leader epoch are replaced on the way, which its checksum allows. */
+/** A whole record batch. Its base offset and leader epoch are replaced on the way, which its checksum allows. Before `FETCH_BATCHES_FROM`, a message set. */
 export interface PlacedBatch {
   readonly baseOffset: number;
   readonly leaderEpoch: number;
   readonly bytes: Buffer;
 }
 
+/** Earlier versions get message sets, and know no transactions. */
+export const FETCH_BATCHES_FROM = 4;
 export const FETCH_BY_ID_FROM = 13;
 export const READ_COMMITTED = 1;
 
 const FLEXIBLE_FROM = 12;
+/** Older clients do not know KAFKA_STORAGE_ERROR, and would not retry it. */
+const STORAGE_ERROR_FROM = 6;
+const NO_BYTES_MAX = 2 ** 31 - 1;
 /** With these session epochs, a request lists all its partitions, whichever session it names. */
 const FULL_FETCH_EPOCHS = [0, -1];
 /** A batch begins with its base offset, the length of the rest, and its leader epoch. */
@@ -61,7 +67,7 @@ const BATCH_EPOCH_END = 16;
 export const Fetch: ApiCodec<FetchRequest, FetchResponse> = {
   key: 1,
   name: "Fetch",
-  minVersion: 4,
+  minVersion: 0,
   maxVersion: 13,
   flexibleFrom: FLEXIBLE_FROM,
 
@@ -70,8 +76,8 @@ export const Fetch: ApiCodec<FetchRequest, FetchResponse> = {
     reader.int32(); // replica id
     const maxWaitMs = reader.int32();
     const minBytes = reader.int32();
-    const maxBytes = reader.int32();
-    const isolationLevel = reader.int8();
+    const maxBytes = version >= 3 ? reader.int32() : NO_BYTES_MAX;
+    const isolationLevel = version >= 4 ? reader.int8() : 0;
     const namedSession = version >= 7 ? reader.int32() : 0;
     // kafka-go names the session -1 in a full request.
     const sessionId = version >= 7 && !FULL_FETCH_EPOCHS.includes(reader.int32()) ? namedSession : 0;
@@ -84,7 +90,7 @@ export const Fetch: ApiCodec<FetchRequest, FetchResponse> = {
 
   writeResponse(writer, { errorCode, topics, throttleTimeMs = 0 }, version) {
     writer.isFlexible = version >= FLEXIBLE_FROM;
-    writer.int32(throttleTimeMs);
+    if (version >= 1) writer.int32(throttleTimeMs);
     if (version >= 7) {
       writer.int16(errorCode);
       writer.int32(0); // no session
@@ -118,14 +124,19 @@ function readPartition(reader: KafkaReader, version: number): FetchPartition {
 
 function writePartition(writer: KafkaWriter, partition: PartitionData, version: number): void {
   writer.int32(partition.index);
-  writer.int16(partition.errorCode);
+  const { errorCode } = partition;
+  writer.int16(version < STORAGE_ERROR_FROM && errorCode === ErrorCode.KAFKA_STORAGE_ERROR ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode);
   writer.int64(partition.highWatermark);
-  writer.int64(partition.lastStableOffset);
+  if (version >= 4) writer.int64(partition.lastStableOffset);
   if (version >= 5) writer.int64(partition.logStartOffset);
-  writer.arrayLength(0); // aborted transactions
+  if (version >= 4) writer.arrayLength(0); // aborted transactions
   if (version >= 11) writer.int32(-1); // preferred replica
   writer.bytesLength(partition.batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
   for (const { baseOffset, leaderEpoch, bytes } of partition.batches) {
+    if (version < FETCH_BATCHES_FROM) {
+      writer.slice(bytes);
+      continue;
+    }
     writer.int64(baseOffset);
     writer.int32(bytes.length - BATCH_LENGTH_END);
     writer.int32(leaderEpoch);

@@ -1,5 +1,6 @@
-/** The broker's side of Produce. Written by hand: record bytes stay slices of the message, and the schema no longer describes versions 0 to 2. */
+/** The broker's side of Produce. Written by hand, because every batch passes it. Record bytes stay slices of the message. */
 import type { ApiCodec } from "./api-codec.js";
+import { ErrorCode } from "./error-codes.js";
 import type { KafkaReader } from "./reader.js";
 import type { KafkaWriter } from "./writer.js";
 
@@ -28,10 +29,9 @@ export interface PartitionResult {
   baseOffset: number;
 }
 
-/** Earlier versions have older formats of records. They are advertised nevertheless, because librdkafka otherwise sends its batches uncompressed. */
-export const PRODUCE_VERSION_MIN = 3;
-
 const FLEXIBLE_FROM = 9;
+/** Older clients do not know KAFKA_STORAGE_ERROR, and would not retry it. */
+const STORAGE_ERROR_FROM = 4;
 
 export const Produce: ApiCodec<ProduceRequest, ProduceResponse> = {
   key: 0,
@@ -80,7 +80,7 @@ const UNKNOWN = -1;
 
 function writeResult(writer: KafkaWriter, { index, errorCode, errorMessage, baseOffset }: PartitionResult, version: number): void {
   writer.int32(index);
-  writer.int16(errorCode);
+  writer.int16(version < STORAGE_ERROR_FROM && errorCode === ErrorCode.KAFKA_STORAGE_ERROR ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode);
   writer.int64(baseOffset);
   // The time of the append, which only topics with such timestamps have.
   if (version >= 2) writer.int64(UNKNOWN);

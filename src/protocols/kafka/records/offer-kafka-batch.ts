@@ -68,7 +68,7 @@ const UNKNOWN: KafkaRecords = { largestBytes: 0, firstKeyless: -1 };
 function checkEnvelope(bytes: Buffer): void {
   const magic = bytes[At.magic];
   if (magic !== undefined && magic !== KAFKA_MAGIC) {
-    refuse("UNSUPPORTED", `the batch has the magic ${magic}; only ${KAFKA_MAGIC} is accepted; use a client for Kafka 0.11 or later`, { field: "magic" });
+    refuse("UNSUPPORTED", `the batch has the magic ${magic}; only ${KAFKA_MAGIC} is accepted; the older formats need Produce 0 to 2`, { field: "magic" });
   }
   if (bytes.length < At.records) refuse("CORRUPT_BATCH", `the batch has ${bytes.length} bytes; its header alone has ${At.records}`);
   const length = At.leaderEpoch + bytes.readInt32BE(At.length);
@@ -107,7 +107,7 @@ function walk(bytes: Buffer): KafkaRecords & { readonly maxTimestampMs: number }
   return { largestBytes, firstKeyless, maxTimestampMs };
 }
 
-function checkTimestamp(timestampMs: number): number {
+export function checkTimestamp(timestampMs: number): number {
   if (timestampMs >= NO_TIMESTAMP && timestampMs <= limits.timestampMsMax) return timestampMs;
   return refuse("INVALID_FIELD", `a timestamp is ${timestampMs}; it must be -1 to ${limits.timestampMsMax}, in milliseconds since 1970`, {
     field: "timestamp",

@@ -57,5 +57,4 @@ export class ApiTable {
   }
 }
 
-/** Without version 0 of Produce, older releases of librdkafka silently send their batches uncompressed. Kafka advertises it for the same reason. */
-const advertised = ({ key, minVersion, maxVersion }: ApiFacts) => ({ apiKey: key, minVersion: key === PRODUCE_KEY ? 0 : minVersion, maxVersion });
+const advertised = ({ key, minVersion, maxVersion }: ApiFacts) => ({ apiKey: key, minVersion, maxVersion });

@@ -58,7 +58,8 @@ function broker() {
     replicas.set(replicaSetId, new FakeReplica(replicaSetId));
     view.setLeader({ topic: KAFKA_GROUPS_TOPIC, partition }, 1, 3);
   }
-  const routing = { view, clock, dataPlane, topicLookup: { catchUp: async () => false } };
+  const groups = { groups: () => [], group: () => undefined };
+  const routing = { view, clock, dataPlane, groups, queues: dataPlane.queues, topicLookup: { catchUp: async () => false } };
   const apis = groupApis({ routing, logger: silentLogger, addressOf: () => ({ host: "one", port: 1 }) } as unknown as KafkaEdge);
   const connection = new AbortController();
   const user = { rules: [rule("all", "group", "*"), rule("all", "topic", "*")] };

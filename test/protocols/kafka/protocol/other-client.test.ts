@@ -30,7 +30,7 @@ test("requests of kafkajs are read, and fields that their version lacks have Kaf
   });
   const commit = { groupId: "g", groupGenerationId: 3, memberId: "m", topics: [{ topic: "t", partitions: [{ partition: 2, offset: "5000000000" }] }] };
   assert.deepEqual(readRequestBody(OffsetCommit, await requestOf("offsetCommit", 5, commit), 5).topics, [
-    { name: "t", partitions: [{ partitionIndex: 2, committedOffset: 5_000_000_000, committedLeaderEpoch: -1, committedMetadata: null }] },
+    { name: "t", partitions: [{ partitionIndex: 2, committedOffset: 5_000_000_000, committedLeaderEpoch: -1, commitTimestamp: -1, committedMetadata: null }] },
   ]);
   const all = readRequestBody(Metadata, await requestOf("metadata", 1, { topics: [] }), 1);
   assert.deepEqual([all.topics, all.allowAutoTopicCreation], [null, true]);

@@ -17,6 +17,9 @@ export interface ConfigEntry {
   readonly documentation: string | null;
 }
 
+/** Version 0 of DescribeConfigs has this flag in place of the source. */
+export const isDefault = ({ configSource }: ConfigEntry): boolean => configSource === Source.default;
+
 export const defaultsOf = ({ routing, settings }: KafkaEdge): ClusterDefaults => ({
   replicas: defaultReplicas(routing.view),
   settings: settings.topicDefaults,

@@ -3,7 +3,7 @@ import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, checkCount, distinct, ITEMS_MAX, need } from "../admin-steps.js";
 import { outcomeOf, refuse, SUCCESS, shown } from "../refusal.js";
 import { userTopic } from "../topics/user-topic.js";
-import { brokerEntries, type ConfigEntry, defaultsOf, topicEntries } from "./config-entries.js";
+import { brokerEntries, type ConfigEntry, defaultsOf, isDefault, topicEntries } from "./config-entries.js";
 import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
 
 export async function describeConfigs(edge: KafkaEdge, request: DescribeConfigsRequest, call: KafkaCall): Promise<DescribeConfigsResponse> {
@@ -18,6 +18,7 @@ export async function describeConfigs(edge: KafkaEdge, request: DescribeConfigsR
         .filter(({ name }) => keys?.has(name) ?? true)
         .map((entry) => ({
           ...entry,
+          isDefault: isDefault(entry),
           synonyms: request.includeSynonyms ? entry.synonyms : [],
           documentation: request.includeDocumentation ? entry.documentation : null,
         }));
