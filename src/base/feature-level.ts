@@ -79,6 +79,12 @@ export const LISTENERS_LEVEL = 9;
 /** The topic setting `recordBytesMax`, frames above 8 MiB, and appends that travel in pieces. Brokers of lower levels would take such a frame for damage. */
 export const LARGE_RECORDS_LEVEL = 9;
 
+/** The topic setting `timestampType`. A leader of a lower level would keep the timestamps of producers. */
+export const APPEND_TIME_LEVEL = 9;
+
+/** A topic keeps the configurations that Kafka clients have set. Brokers of lower levels would replace all of them with each change. */
+export const KAFKA_CONFIGS_LEVEL = 9;
+
 /** Virtual hosts, exchanges and queues of AMQP in the metadata, the rules of their queue groups, and the messages between brokers about temporary queues. */
 export const AMQP_LEVEL = 9;
 

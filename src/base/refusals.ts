@@ -2,6 +2,7 @@
 
 import { QuireError } from "./errors.js";
 import {
+  APPEND_TIME_LEVEL,
   FILTERS_LEVEL,
   JOB_FEATURES_LEVEL,
   LARGE_RECORDS_LEVEL,
@@ -98,6 +99,13 @@ export const largeRecordsNotEnabled = (featureLevel: number): QuireError =>
     "FEATURE_LEVEL_UNSUPPORTED",
     `recordBytesMax needs feature level ${LARGE_RECORDS_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
     { details: { featureLevel: LARGE_RECORDS_LEVEL } },
+  );
+
+export const appendTimeNotEnabled = (featureLevel: number): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `timestamps of the append need feature level ${APPEND_TIME_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: APPEND_TIME_LEVEL } },
   );
 
 export const tiersNotEnabled = (featureLevel: number): QuireError =>

@@ -51,6 +51,14 @@ export interface ProduceRequest extends TopicPartition {
   readonly isTransactional?: boolean | undefined;
 }
 
+/** A request with what `AppendTimes` adds. */
+export interface PreparedRequest extends ProduceRequest {
+  /** Set if the batch has the leader's time, and called unless the batch is refused or a retry. Such a batch is not merged, so that its entry has one time. */
+  readonly onStampUsed?: () => void;
+  /** Whether the limit on memory has admitted the batch already. */
+  readonly hasWaited?: boolean;
+}
+
 export interface ProduceResult {
   /** The offset of the first record; -1 for `acks=none`. */
   readonly baseOffset: Offset;
@@ -61,6 +69,8 @@ export interface ProduceResult {
   readonly duplicates?: readonly Duplicate[];
   /** For a batch of a transaction, the number by which the transaction knows this partition. */
   readonly participant?: number;
+  /** The timestamp of all records, if the leader has set it. Also absent for the retry of a batch that can no longer be read. */
+  readonly appendTimeMs?: number;
 }
 
 /** A partition, and how it is read. */

@@ -53,8 +53,9 @@ import { RecordSelector } from "./read/record-selector.js";
 import { proposeTrim, trim, untilMarked } from "./retention/trim.js";
 import { LocalTransactions } from "./transactions/local-transactions.js";
 import type { TransactionOptions } from "./transactions/transaction-services.js";
+import { AppendTimes } from "./write/append-times.js";
 import { InflightBytes } from "./write/inflight-bytes.js";
-import { checkRoom, type ProduceOptions, produce } from "./write/produce.js";
+import { checkRoom, type ProduceOptions } from "./write/produce.js";
 import type { ProduceAdmission } from "./write/produce-admission.js";
 import { produceInTransaction } from "./write/produce-in-transaction.js";
 
@@ -94,6 +95,7 @@ export class LocalDataPlane implements DataPlane {
   readonly #deadlines: Deadlines;
   readonly #inflight: InflightBytes;
   readonly #produce: ProduceOptions;
+  readonly #appendTimes: AppendTimes;
   readonly #fetch: FetchOptions;
   readonly #readCopy: ReadCopyOptions;
   readonly #writeCopy: WriteCopyOptions;
@@ -143,6 +145,11 @@ export class LocalDataPlane implements DataPlane {
     this.halfMessages = new LocalHalfMessages({ ...options, ...shared, checkRoom: (at, bytes, replica) => checkRoom(this.#produce, at, bytes, replica) });
     this.backup = new LocalBackup({ ...this.#fetch, records: options.records, view, groups, queues: this.queues, halfMessages: this.halfMessages });
     const uncounted = { ...this.#fetch, reads: new ReadMetrics({ ...options, metrics: noOpMetrics }) };
+    this.#appendTimes = new AppendTimes(this.#produce, {
+      records: options.records,
+      time: options.time,
+      fetch: (request) => fetch({ ...uncounted, traffic: new TrafficCounters() }, request, new AbortController().signal),
+    });
     this.retained = {
       ...this.#confirm,
       records: options.records,
@@ -172,11 +179,11 @@ export class LocalDataPlane implements DataPlane {
   }
 
   produce(request: ProduceRequest, done: (outcome: ProduceResult | Error) => void): Term | undefined {
-    return produce(this.#produce, request, done);
+    return this.#appendTimes.produce(request, done);
   }
 
   produceInTransaction(request: ProduceRequest, transactionalId: string, done: (outcome: ProduceResult | Error) => void): void {
-    produceInTransaction(this.#produce, request, transactionalId, done);
+    produceInTransaction(this.#produce, this.#appendTimes, request, transactionalId, done);
   }
 
   fetch(request: FetchRequest, signal: AbortSignal): Promise<FetchResult> {

@@ -6,7 +6,9 @@
 import type { AddressByProtocol } from "../base/cluster/listener-addresses.js";
 import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../base/ids.js";
 import type { Cleanup } from "../base/topics/cleanup.js";
+import type { KafkaConfigs } from "../base/topics/kafka-configs.js";
 import type { TieringSettings } from "../base/topics/tiering.js";
+import type { TimestampType } from "../base/topics/timestamp-type.js";
 import type { IdentityView } from "./access-info.js";
 import type { AmqpView } from "./amqp-info.js";
 import type { MqttInfo } from "./mqtt-info.js";
@@ -61,6 +63,9 @@ export interface TopicSettings extends TieringSettings {
   readonly compactionLagMs?: number;
   /** How long a tombstone, a record with a key and without a value, stays after the earlier records of its key were removed. */
   readonly tombstoneRetentionMs?: number;
+  /** Absent unless it was set. Default: `create`. */
+  readonly timestampType?: TimestampType;
+  readonly kafkaConfigs?: KafkaConfigs;
 }
 
 export interface TopicSpec {

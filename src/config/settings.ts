@@ -6,6 +6,7 @@
 import { KIB, limits, MIB, timing } from "../base/limits.js";
 import { mqttLimits } from "../base/mqtt/mqtt-limits.js";
 import { topicBounds } from "../base/topics/number-bounds.js";
+import { kafkaSettings } from "./kafka-settings.js";
 import {
   address,
   addresses,
@@ -87,19 +88,7 @@ export const settings = {
   "http.openMetrics": yesOrNo({ default: false, doc: "Whether `/metrics` is served without credentials even if `auth.mode` is required." }),
 
   ...listenerSettings({
-    "kafka.autoCreateTopics": yesOrNo({ default: false, doc: "Whether a missing topic is created, with one partition, when a Kafka client asks for it." }),
-    "kafka.initialRebalanceDelayMs": duration({
-      default: 300,
-      min: 0,
-      max: 60 * SECOND_MS,
-      doc: "How long the first rebalance of an empty Kafka group waits for each additional member.",
-    }),
-    "kafka.sessionTimeoutMs": duration({
-      default: 45_000,
-      min: 1_000,
-      max: 1_800_000,
-      doc: "A Kafka consumer with group.protocol=consumer leaves its group after this time without a heartbeat. Classic consumers choose their own.",
-    }),
+    ...kafkaSettings,
     "amqp.managementListen": address({
       default: "off",
       portMin: 0,

@@ -1,10 +1,18 @@
-/** Translates the settings of a Kafka topic that decide which records it keeps. */
+/** Translates the settings of a Kafka topic that decide which records it keeps, and their timestamps. */
 import { type NumberBounds, topicBounds } from "../base/topics/number-bounds.js";
 import { isLarge } from "../base/topics/size-limits.js";
 import type { TopicSettings } from "../client/index.js";
 import type { TopicConfigs } from "../protocols/kafka/client/topic-configs.js";
 
-export const COPIED_CONFIGS = ["cleanup.policy", "retention.ms", "retention.bytes", "min.compaction.lag.ms", "delete.retention.ms", "max.message.bytes"];
+export const COPIED_CONFIGS = [
+  "cleanup.policy",
+  "retention.ms",
+  "retention.bytes",
+  "min.compaction.lag.ms",
+  "delete.retention.ms",
+  "max.message.bytes",
+  "message.timestamp.type",
+];
 
 export function settingsOfKafkaTopic(configs: TopicConfigs): TopicSettings {
   const policies = (configs.get("cleanup.policy") ?? "delete").split(",").map((policy) => policy.trim());
@@ -15,12 +23,14 @@ export function settingsOfKafkaTopic(configs: TopicConfigs): TopicSettings {
   const retention = { retentionMs: limitOf("retention.ms", topicBounds.retentionMs), retentionBytes: limitOf("retention.bytes", topicBounds.retentionBytes) };
   // The size itself is not copied, because a converted batch can be larger than its original.
   const sizes = isLarge(numberOf("max.message.bytes")) && { recordBytesMax: topicBounds.recordBytesMax.max };
-  if (!compacts) return { cleanup: "delete", ...retention, ...sizes };
+  const timestamps = configs.get("message.timestamp.type") === "LogAppendTime" && { timestampType: "append" as const };
+  if (!compacts) return { cleanup: "delete", ...retention, ...sizes, ...timestamps };
   const tombstoneMs = numberOf("delete.retention.ms");
   return {
     cleanup: deletes ? "compact-delete" : "compact",
     ...retention,
     ...sizes,
+    ...timestamps,
     compactionLagMs: nearest(numberOf("min.compaction.lag.ms") || 0, topicBounds.compactionLagMs),
     ...(Number.isNaN(tombstoneMs) ? {} : { tombstoneRetentionMs: nearest(tombstoneMs, topicBounds.tombstoneRetentionMs) }),
   };

@@ -35,7 +35,9 @@ async function createReplicated({ findings }: MirrorContext, source: SourceTopic
 
 /** Returns the settings of the source that the copy does not have. Undefined if there are none. */
 export function changedSettings(source: TopicSettings, copy: TopicSettings): TopicSettings | undefined {
-  const wanted = { ...withActiveTiering(source), ...(source.tiered === false && copy.tiered === true && { tiered: false }) };
+  // A source omits the default type of timestamps.
+  const defaults = copy.timestampType && { timestampType: "create" };
+  const wanted = { ...defaults, ...withActiveTiering(source), ...(source.tiered === false && copy.tiered === true && { tiered: false }) };
   const changed = Object.entries(wanted).filter(([name, value]) => copy[name as keyof TopicSettings] !== value);
   return changed.length === 0 ? undefined : Object.fromEntries(changed);
 }

@@ -1,9 +1,12 @@
 import { murmur2 } from "../base/algorithms/murmur2.js";
 import { QuireError } from "../base/errors.js";
 import { limits, MIB } from "../base/limits.js";
+import { Compression } from "../base/records/record-batch.js";
 import { bytesBesideValue, keyHash, type RecordCodec, type RecordLayout } from "../broker/formats/record-codec.js";
+import { withAppendTime } from "../protocols/kafka/records/batch-header.js";
+import { DeltaClearing } from "../wire/codecs/delta-clearing.js";
 import { RecordsCursor, RecordsEncoder } from "../wire/codecs/records-codec.js";
-import { loadCodec } from "../wire/compression/codecs.js";
+import { codecName, hasNativeZstd, loadCodec } from "../wire/compression/codecs.js";
 import { uncompressBatch } from "../wire/compression/uncompress-batch.js";
 import { kafkaToRecords } from "../wire/kafka-batches/kafka-to-records.js";
 
@@ -18,6 +21,25 @@ export const recordCodec: RecordCodec = {
   gzip: async (body) => (await loadCodec("gzip")).compress(body),
 
   cursor: (body) => new RecordsCursor(body),
+
+  clearDeltas(body) {
+    const clearing = new DeltaClearing(body);
+    clearing.advance(Number.POSITIVE_INFINITY);
+    return clearing.output;
+  },
+
+  async clearCompressedDeltas(batch, pause) {
+    const records = await uncompressBatch("the batch", batch, batch.body);
+    const clearing = new DeltaClearing(records);
+    while (clearing.advance(SLICE_BYTES)) await pause();
+    if (clearing.output === records) return batch;
+    const given = codecName(batch.compression);
+    // Older releases of Node can only read zstd.
+    const name = given === undefined || (given === "zstd" && !hasNativeZstd) ? "gzip" : given;
+    return { compression: Compression[name], uncompressedBytes: records.length, body: await (await loadCodec(name)).compress(clearing.output) };
+  },
+
+  stampKafka: withAppendTime,
 
   layout(body, count, recordBytesMax = limits.batchBytes) {
     const scan = new LayoutScan(body, count, recordBytesMax);

@@ -1,10 +1,11 @@
 import type { CallContext } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
-import { LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../base/feature-level.js";
+import { APPEND_TIME_LEVEL, LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../base/feature-level.js";
 import type { NodeId, Offset } from "../base/ids.js";
-import { compactionNotEnabled, largeRecordsNotEnabled, metadataNotRead, tiersNotEnabled, topicNotFound } from "../base/refusals.js";
+import { appendTimeNotEnabled, compactionNotEnabled, largeRecordsNotEnabled, metadataNotRead, tiersNotEnabled, topicNotFound } from "../base/refusals.js";
 import { usesCompaction } from "../base/topics/cleanup.js";
 import { turnsTieringOn } from "../base/topics/tiering.js";
+import { usesAppendTime } from "../base/topics/timestamp-type.js";
 import type { ClusterView, PartitionInfo, PartitionLeader, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../cluster/view.js";
 import { awaitBrokers } from "./await-brokers.js";
 import { awaitView } from "./await-view.js";
@@ -137,6 +138,7 @@ export function checkReady(view: ClusterView): void {
 /** A controller of an earlier release would ignore newer settings. Retention would then delete the records of a compacted topic. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
 function checkControllerKnows(view: ClusterView, settings: TopicRequest["settings"]): void {
   if (usesCompaction(settings) && !allSupport(view, OPERATIONS_LEVEL)) throw compactionNotEnabled(view.featureLevel);
+  if (usesAppendTime(settings) && !allSupport(view, APPEND_TIME_LEVEL)) throw appendTimeNotEnabled(view.featureLevel);
   if (turnsTieringOn(settings) && !allSupport(view, TIERS_LEVEL)) throw tiersNotEnabled(view.featureLevel);
   if (settings?.recordBytesMax !== undefined && !allSupport(view, LARGE_RECORDS_LEVEL)) throw largeRecordsNotEnabled(view.featureLevel);
 }

@@ -27,6 +27,7 @@ export const CLIENTS = {
   "java-3.9": kafkaJars("3.9.1"),
   "java-4.4": kafkaJars("4.4.0"),
   python: pythonPackages("confluent-kafka==2.16.2"),
+  sentry: pythonPackages("sentry-kafka-schemas==3.0.2", "confluent-kafka==2.16.2"),
   kcat: {
     folder: "",
     install: async () => {},

@@ -9,6 +9,7 @@ await runSuites("Kafka", import.meta.url, {
   connect: [CLIENTS["java-3.9"], "connect"],
   mirror: [CLIENTS["java-4.4"], "mirror"],
   python: [CLIENTS.python, "python"],
+  sentry: [CLIENTS.sentry, "sentry"],
   kcat: [CLIENTS.kcat, "kcat"],
   "franz-go": [CLIENTS["franz-go"], "franz-go"],
   sarama: [CLIENTS.sarama, "sarama"],

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MIB } from "../../src/base/limits.js";
 import { settingsOfKafkaTopic } from "../../src/mirror/kafka-settings.js";
+import { changedSettings } from "../../src/mirror/target-topic.js";
 
 const settingsOf = (configs: Record<string, string>) => settingsOfKafkaTopic(new Map(Object.entries(configs)));
 
@@ -25,4 +26,10 @@ test("the copy of a topic with large records accepts the largest", () => {
     ["1048588", "10000000"].map((bytes) => settingsOf({ "max.message.bytes": bytes }).recordBytesMax),
     [undefined, 17 * MIB],
   );
+});
+
+test("a copy follows the type of timestamps in both directions", () => {
+  const withType = (type: string) => settingsOfKafkaTopic(new Map([["message.timestamp.type", type]]));
+  const [create, append] = [withType("CreateTime"), withType("LogAppendTime")];
+  assert.deepEqual([changedSettings(append, create), changedSettings(create, append)], [{ timestampType: "append" }, { timestampType: "create" }]);
 });

@@ -80,7 +80,7 @@ test("each topic of a request has its own outcome, and one that is only validate
     [newTopic(COORDINATOR_TOPIC), ErrorCode.INVALID_TOPIC_EXCEPTION],
     [newTopic("a", { numPartitions: 0 }), ErrorCode.INVALID_PARTITIONS],
     [newTopic("b", { replicationFactor: 4 }), ErrorCode.INVALID_REPLICATION_FACTOR],
-    [newTopic("c", { configs: [{ name: "message.timestamp.type", value: "LogAppendTime" }] }), ErrorCode.INVALID_CONFIG],
+    [newTopic("c", { configs: [{ name: "unclean.leader.election.enable", value: "true" }] }), ErrorCode.INVALID_CONFIG],
     [newTopic("d", { assignments: [{ partitionIndex: 0, brokerIds: [9] }] }), ErrorCode.INVALID_REPLICA_ASSIGNMENT],
     [newTopic("e", { assignments: [{ partitionIndex: 1, brokerIds: [1] }] }), ErrorCode.INVALID_REPLICA_ASSIGNMENT],
     [newTopic("twice"), ErrorCode.INVALID_REQUEST],
@@ -125,9 +125,29 @@ test("a broker that forwards a change shows it at once", async () => {
   const policy = async () => (await other.send(DescribeConfigsClient, 4, { resources: [{ ...resource, configurationKeys: ["cleanup.policy"] }] })).results[0];
   await other.send(IncrementalAlterConfigsClient, 1, { resources: [append], validateOnly: true });
   assert.equal((await policy())?.configs[0]?.value, "delete");
-  const { responses } = await other.send(IncrementalAlterConfigsClient, 1, { resources: [append, { resourceType: BROKER, resourceName: "" }] });
-  assert.deepEqual(codesOf(responses), [ErrorCode.NONE, ErrorCode.INVALID_REQUEST]);
-  assert.equal((await policy())?.configs[0]?.value, "compact,delete");
+  const throttle = (resourceName: string, configOperation: number) => ({
+    resourceType: BROKER,
+    resourceName,
+    configs: [{ name: "leader.replication.throttled.rate", value: "1", configOperation }],
+  });
+  const { responses } = await other.send(IncrementalAlterConfigsClient, 1, { resources: [append, throttle("", 0), throttle("1", 1)] });
+  assert.deepEqual(codesOf(responses), [ErrorCode.NONE, ErrorCode.INVALID_REQUEST, ErrorCode.NONE]);
+  assert.equal((await policy())?.configs[0]?.value, "delete,compact");
+});
+
+test("configurations that are set and deleted through different brokers at once all read back", async () => {
+  const configs = [
+    { name: "preallocate", value: "true" },
+    { name: "message.timestamp.type", value: "LogAppendTime" },
+  ];
+  await other.send(CreateTopicsClient, 7, { topics: [newTopic("kept", { replicationFactor: 1, configs })] });
+  const resource = { resourceType: TOPIC, resourceName: "kept" };
+  const edit = (through: KafkaConnection, name: string, value: string | null) =>
+    through.send(IncrementalAlterConfigsClient, 1, { resources: [{ ...resource, configs: [{ name, value, configOperation: value === null ? 1 : 0 }] }] });
+  await Promise.all([edit(other, "segment.bytes", "100"), edit(controller, "compression.type", "lz4"), edit(other, "preallocate", null)]);
+  const { results } = await controller.send(DescribeConfigsClient, 4, { resources: [resource] });
+  const own = results[0]?.configs.filter(({ configSource }) => configSource === 1).map(({ name, value }) => `${name}=${value}`);
+  assert.deepEqual(own, ["segment.bytes=100", "message.timestamp.type=LogAppendTime", "compression.type=lz4"]);
 });
 
 test("records are deleted up to an offset or to the end, and a broker reports the sizes of its replicas", async () => {

@@ -67,7 +67,16 @@ export const produceRequest = record({
 });
 export const produceResponse = record({
   results: fc.array(
-    record({ correlationId: int64, baseOffset: int64, replicasOnDisk: int32, leader: orNull(leader), error: orNull(status), duplicates, participant: int64 }),
+    record({
+      correlationId: int64,
+      baseOffset: int64,
+      appendTimeMs: int64,
+      replicasOnDisk: int32,
+      leader: orNull(leader),
+      error: orNull(status),
+      duplicates,
+      participant: int64,
+    }),
     {
       maxLength: 4,
     },

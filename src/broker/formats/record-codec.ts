@@ -38,6 +38,12 @@ export interface CompressedRecords {
   readonly body: Buffer;
 }
 
+interface PackedRecords {
+  readonly compression: number;
+  readonly uncompressedBytes: number;
+  readonly body: Buffer;
+}
+
 export interface KafkaRecordBatch {
   readonly baseOffset: number;
   /** The base timestamp of the frame, from which the converted records count theirs. */
@@ -45,7 +51,7 @@ export interface KafkaRecordBatch {
   readonly body: Buffer;
 }
 
-/** The port through which queue groups, filters, copies, compaction and the conversion for readers read the bodies of batches. Nothing else in a broker reads them. */
+/** The port through which queue groups, filters, copies, compaction, append times and the conversion for readers read the bodies of batches. Nothing else in a broker reads them. */
 export interface RecordCodec {
   /** @throws QuireError CORRUPT_BATCH; UNSUPPORTED if this process lacks the compression */
   uncompress(records: CompressedRecords): Promise<Buffer>;
@@ -53,6 +59,12 @@ export interface RecordCodec {
   fromKafka(batch: KafkaRecordBatch, pause: () => Promise<void>): Promise<Buffer>;
   gzip(body: Buffer): Promise<Buffer>;
   cursor(body: Buffer): RecordCursor;
+  /** Returns the records with timestamp deltas of 0, at the same size. @throws QuireError CORRUPT_BATCH */
+  clearDeltas(body: Buffer): Buffer;
+  /** Like `clearDeltas`, for compressed records, which stay compressed. Awaits `pause` now and then. @throws QuireError as `uncompress` */
+  clearCompressedDeltas(batch: PackedRecords, pause: () => Promise<void>): Promise<PackedRecords>;
+  /** Returns a copy of a Kafka batch in which all records have this time as their `LogAppendTime`. */
+  stampKafka(batch: Buffer, timeMs: number): Buffer;
   /**
    * @param recordBytesMax see `servedBytesMaxOf`; default: the limit of a usual topic. A body that was never compressed needs none below its own size
    * @throws QuireError CORRUPT_BATCH unless the body consists of `count` well-formed records

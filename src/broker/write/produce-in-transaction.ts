@@ -2,11 +2,13 @@ import { InvariantError } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import type { ProduceRequest, ProduceResult } from "../data-plane-port.js";
 import type { Participant } from "../transactions/participant/participant.js";
-import { noteRefusal, type ProduceOptions, produce } from "./produce.js";
+import type { AppendTimes } from "./append-times.js";
+import { noteRefusal, type ProduceOptions } from "./produce.js";
 
 /** Like `produce`, for a batch of a Kafka producer's transaction. The batch does not name its transaction, so it may have to wait for the coordinator. */
 export function produceInTransaction(
   options: ProduceOptions,
+  appendTimes: AppendTimes,
   request: ProduceRequest,
   transactionalId: string,
   done: (outcome: ProduceResult | Error) => void,
@@ -30,7 +32,7 @@ export function produceInTransaction(
       if (outcome instanceof QuireError) throw outcome;
       // The answer holds for one term of one partition, and a topic may have been created again.
       if (!participant.isLed || options.partitions.serving(request).replica !== participant.replica) throw hasChanged(request);
-      produce(options, request, done, outcome);
+      appendTimes.produce(request, done, outcome);
     } catch (thrown) {
       refuse(thrown);
     }

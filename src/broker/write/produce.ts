@@ -13,7 +13,7 @@ import { filledBatchBytesOf, isLarge, sizeLimitsOf } from "../../base/topics/siz
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
 import { type Committed, EntryKind, type Placed, type Replica } from "../../replica/replica-ports.js";
 import { checkKeys } from "../compaction/check-keys.js";
-import type { OfferedBatch, ProduceRequest, ProduceResult } from "../data-plane-port.js";
+import type { OfferedBatch, PreparedRequest, ProduceRequest, ProduceResult } from "../data-plane-port.js";
 import type { RecordCodec } from "../formats/record-codec.js";
 import { largestTimestampMs } from "../formats/record-times.js";
 import type { BatchMerger, BatchMergers } from "../merge/batch-merger.js";
@@ -55,7 +55,7 @@ export interface ProduceOptions extends ConfirmOptions {
   readonly isAlive: (broker: NodeId) => boolean;
 }
 
-type Done = (outcome: ProduceResult | Error) => void;
+export type Done = (outcome: ProduceResult | Error) => void;
 
 interface Admitted {
   readonly replica: Replica;
@@ -86,7 +86,7 @@ interface Refused {
  *
  * @param transaction the transaction of a Kafka batch. The frame gets its epoch in place of the producer's.
  */
-export function produce(options: ProduceOptions, request: ProduceRequest, answer: Done, transaction?: AdmittedTransaction): Term | undefined {
+export function produce(options: ProduceOptions, request: PreparedRequest, answer: Done, transaction?: AdmittedTransaction): Term | undefined {
   let admitted: Admitted;
   try {
     admitted = admit(options, request, transaction);
@@ -105,12 +105,13 @@ export function produce(options: ProduceOptions, request: ProduceRequest, answer
     done(request.acks === "none" ? unconfirmed(term) : withDuplicates({ baseOffset, term, replicasOnDisk: configuration.w }, duplicates));
     return term;
   }
-  if (transaction === undefined) takeMemory(options, request);
+  if (transaction === undefined && request.hasWaited !== true) takeMemory(options, request);
   else options.inflight.takeAgain(request.batch.body.length);
   if (admission.kind === "refused") {
     refuse(options, request, { replica, why: admission.why }, done);
     return undefined;
   }
+  if (admission.kind === "next") request.onStampUsed?.();
   const pending = new PendingProduce(options, request, done);
   if (admission.kind === "next") pending.propose(admitted);
   else pending.follow(admitted, admission.original);
@@ -168,7 +169,7 @@ const unconfirmed = (term: Term): ProduceResult => ({ baseOffset: offset(-1), te
 const withDuplicates = (result: ProduceResult, duplicates: readonly Duplicate[] | undefined): ProduceResult =>
   duplicates === undefined || duplicates.length === 0 ? result : { ...result, duplicates };
 
-function admit(options: ProduceOptions, request: ProduceRequest, transaction: AdmittedTransaction | undefined): Admitted {
+function admit(options: ProduceOptions, request: PreparedRequest, transaction: AdmittedTransaction | undefined): Admitted {
   const { partitions } = options;
   if (request.isTransactional === true) checkTransactional(request);
   else checkNoFlows(request);
@@ -188,7 +189,8 @@ function admit(options: ProduceOptions, request: ProduceRequest, transaction: Ad
   if (omitsLargestTimestamp(request.batch))
     Object.assign(batch, { maxTimestampMs: largestTimestampMs(batch.baseTimestampMs, options.records.cursor(request.batch.body)) });
   const merger = options.mergers.of(replica);
-  const mayWait = merger.makeWay(request, batch, options.view.featureLevel >= MERGED_BATCHES_LEVEL ? filledBatchBytesOf(options, topic.settings) : 0);
+  const mayMerge = options.view.featureLevel >= MERGED_BATCHES_LEVEL && request.onStampUsed === undefined;
+  const mayWait = merger.makeWay(request, batch, mayMerge ? filledBatchBytesOf(options, topic.settings) : 0);
   if (mayWait instanceof Error) throw partitions.explain(request, mayWait);
   if (request.isTransactional === true) options.transactions.participant(request, replica);
   const firstEpoch = transaction?.firstEpoch ?? batch.producerEpoch;
@@ -205,7 +207,7 @@ function admit(options: ProduceOptions, request: ProduceRequest, transaction: Ad
 }
 
 /** Until the view is ready, the topic's settings come from an old snapshot, and must not cause a permanent refusal. */
-function checkForTopic(options: ProduceOptions, offered: OfferedBatch, settings: TopicSettings): RecordBatchHeader {
+export function checkForTopic(options: ProduceOptions, offered: OfferedBatch, settings: TopicSettings): RecordBatchHeader {
   const { view, records } = options;
   const { body, kafka } = offered;
   let batch: RecordBatchHeader;

@@ -2,6 +2,7 @@
 
 import { QuireError } from "../../base/errors.js";
 import { CLEANUPS, type CompactionSettings, compactionOf, hasRetention } from "../../base/topics/cleanup.js";
+import { TIMESTAMP_TYPES, usesAppendTime } from "../../base/topics/timestamp-type.js";
 import type { TopicDescription, TopicSettings } from "../../client/index.js";
 import { formatBytes, formatDuration } from "../../config/units.js";
 import { durationOf, sizeOf } from "./unit-options.js";
@@ -48,6 +49,11 @@ export const topicSettingOptions = {
   ...flushOptions,
   "batch-size": text("Maximum size of a batch, such as 2MiB"),
   "record-size": text("Maximum size of a record, up to 17MiB. 0: the limit of the brokers"),
+  "timestamp-type": {
+    choices: TIMESTAMP_TYPES,
+    requiresArg: true,
+    describe: "Records keep their producer's timestamp (create), or get the broker's time (append)",
+  },
 } as const;
 
 type SettingArgs = { readonly [Name in Exclude<keyof typeof topicSettingOptions, "tiered" | "no-tiered">]: string | undefined } & {
@@ -55,6 +61,7 @@ type SettingArgs = { readonly [Name in Exclude<keyof typeof topicSettingOptions,
   readonly "no-tiered": boolean | undefined;
   readonly flush: TopicSettings["flush"] | undefined;
   readonly cleanup: TopicSettings["cleanup"] | undefined;
+  readonly "timestamp-type": TopicSettings["timestampType"] | undefined;
 };
 
 /** @throws QuireError INVALID_FIELD */
@@ -78,6 +85,7 @@ export const topicSettingsFrom = (args: SettingArgs): TopicSettings => ({
   ...ifGiven("flushIntervalMs", parsed("flush-interval", args["flush-interval"], durationOf, "1s")),
   ...ifGiven("batchBytesMax", parsed("batch-size", args["batch-size"], sizeOf, "2MiB")),
   ...ifGiven("recordBytesMax", parsed("record-size", args["record-size"], sizeOf, "17MiB")),
+  ...ifGiven("timestampType", args["timestamp-type"]),
 });
 
 /**
@@ -126,6 +134,7 @@ export function settingRows({ partitions, replicas, writeQuorum, readQuorum, set
     ["segments", `${formatBytes(segmentBytes)}, ${segmentAgeMs === 0 ? "any age" : formatDuration(segmentAgeMs)}`],
     ["largest batch", formatBytes(batchBytesMax)],
     ...(settings.recordBytesMax ? [["largest record", formatBytes(settings.recordBytesMax)] as const] : []),
+    ...(settings.timestampType ? [["timestamps", usesAppendTime(settings) ? "append: set by the broker" : "create: set by the producer"] as const] : []),
   ];
 }
 

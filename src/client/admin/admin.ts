@@ -1,11 +1,12 @@
 import { QuireError } from "../../base/errors.js";
-import { LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../base/feature-level.js";
+import { APPEND_TIME_LEVEL, LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
-import { compactionNotEnabled, largeRecordsNotEnabled, tiersNotEnabled } from "../../base/refusals.js";
+import { appendTimeNotEnabled, compactionNotEnabled, largeRecordsNotEnabled, tiersNotEnabled } from "../../base/refusals.js";
 import { shown } from "../../base/shown.js";
 import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
 import { turnsTieringOn } from "../../base/topics/tiering.js";
+import { TIMESTAMP_TYPES, usesAppendTime } from "../../base/topics/timestamp-type.js";
 import type { TopicMessage } from "../../wire/messages/admin-messages.js";
 import { adminService, clusterService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
@@ -23,7 +24,7 @@ import {
 
 const LIMIT_NAMES = ["timeoutMs", "signal"];
 const COUNT_NAMES = ["partitions", "replicas", "writeQuorum", "readQuorum"] as const;
-const SETTING_NAMES = [...NUMBER_SETTINGS, "flush", "cleanup", "tiered"] as const;
+const SETTING_NAMES = [...NUMBER_SETTINGS, "flush", "cleanup", "tiered", "timestampType"] as const;
 const UPDATE_NAMES = ["partitions", "replicas", "writeQuorum", "readQuorum", "settings"] as const;
 const CREATE_NAMES = [...UPDATE_NAMES, "validateOnly", "ifNotExists", ...LIMIT_NAMES];
 const PAGE_SIZE = 1_000;
@@ -144,6 +145,7 @@ export class Admin {
     const { settings } = options;
     const refusalAt = (level: number): QuireError | undefined => {
       if (usesCompaction(settings) && level < OPERATIONS_LEVEL) return compactionNotEnabled(level);
+      if (usesAppendTime(settings) && level < APPEND_TIME_LEVEL) return appendTimeNotEnabled(level);
       if (turnsTieringOn(settings) && level < TIERS_LEVEL) return tiersNotEnabled(level);
       return settings?.recordBytesMax !== undefined && level < LARGE_RECORDS_LEVEL ? largeRecordsNotEnabled(level) : undefined;
     };
@@ -189,6 +191,9 @@ function checkNumbers(options: CreateTopicOptions): void {
   }
   if (settings.tiered !== undefined && typeof settings.tiered !== "boolean") {
     refuse("settings.tiered", `settings.tiered is ${shown(settings.tiered)}; use true or false`);
+  }
+  if (settings.timestampType !== undefined && !TIMESTAMP_TYPES.includes(settings.timestampType)) {
+    refuse("settings.timestampType", `settings.timestampType is ${shown(settings.timestampType)}; use "create" or "append"`);
   }
   if (settings.cleanup !== undefined && !CLEANUPS.includes(settings.cleanup)) {
     refuse("settings.cleanup", `settings.cleanup is ${JSON.stringify(settings.cleanup)}; use "delete", "compact" or "compact-delete"`);

@@ -1,6 +1,6 @@
 import type { AmqpName } from "../../base/amqp/topology.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
-import { cleanupFrom, cleanupNumber, FlushMode, type TopicMessage } from "../../wire/messages/admin-messages.js";
+import { cleanupFrom, cleanupNumber, FlushMode, type TopicMessage, timestampTypeFrom, timestampTypeNumber } from "../../wire/messages/admin-messages.js";
 import type { CallLimits } from "../connection/calls.js";
 import { type ReplicaDescription, replicaDescription } from "./cluster-description.js";
 
@@ -62,6 +62,12 @@ export interface TopicSettings {
   readonly localRetentionMs?: number;
   /** Like `localRetentionMs`, for the bytes that each replica keeps on its disk. 1 MiB to 1 PiB, or 0 (default) for no limit. */
   readonly localRetentionBytes?: number;
+  /**
+   * Determines the timestamp of new records. A description lacks the setting if it was never set.
+   * - `create` (default): the one that the producer sets.
+   * - `append`: the time at which the leader accepts the record, like Kafka's `LogAppendTime`. Needs feature level 9.
+   */
+  readonly timestampType?: "create" | "append";
 }
 
 export interface CreateTopicOptions extends CallLimits {
@@ -145,8 +151,13 @@ export interface DescribeTopicOptions extends CallLimits {
 }
 
 /** @internal */
-export function settingsMessage({ flush, cleanup, ...numbers }: TopicSettings): Partial<NonNullable<TopicMessage["settings"]>> {
-  return { ...numbers, flushMode: flush === undefined ? FlushMode.unspecified : FlushMode[flush], cleanup: cleanupNumber(cleanup) };
+export function settingsMessage({ flush, cleanup, timestampType, ...numbers }: TopicSettings): Partial<NonNullable<TopicMessage["settings"]>> {
+  return {
+    ...numbers,
+    flushMode: flush === undefined ? FlushMode.unspecified : FlushMode[flush],
+    cleanup: cleanupNumber(cleanup),
+    timestampType: timestampTypeNumber(timestampType),
+  };
 }
 
 /** @internal */
@@ -159,6 +170,7 @@ export function topicDescription(topic: TopicMessage): TopicDescription {
     if (value !== undefined) numbers[name] = value;
   }
   const cleanup = cleanupFrom(settings?.cleanup);
+  const timestampType = timestampTypeFrom(settings?.timestampType);
   return {
     ...rest,
     ...(amqpQueue && { amqpQueue }),
@@ -166,6 +178,7 @@ export function topicDescription(topic: TopicMessage): TopicDescription {
       ...numbers,
       flush: settings?.flushMode === FlushMode.interval ? "interval" : "batch",
       ...(cleanup !== undefined && { cleanup }),
+      ...(timestampType !== undefined && { timestampType }),
       ...(settings?.tiered !== undefined && { tiered: settings.tiered }),
     },
     partitionStates: partitionStates.map(({ partition, replicaNodeIds, leaderNodeId, term, replicaStates, targetNodeIds }) => ({

@@ -23,8 +23,11 @@ export interface OutgoingRecord {
 
 /** Receives the outcomes of records. One call reports consecutive records of a batch that share this completion. */
 export interface Completion {
-  /** `baseOffset` is the offset of the first of the `count` records, or -1 with `acks: "none"`. `duplicateOf` is about this first record. */
-  acknowledged(partition: number, baseOffset: number, count: number, duplicateOf?: number): void;
+  /**
+   * `baseOffset` is the offset of the first of the `count` records, or -1 with `acks: "none"`. `duplicateOf` is about this first record.
+   * `appendTimeMs` is set if the leader has replaced the timestamps.
+   */
+  acknowledged(partition: number, baseOffset: number, count: number, duplicateOf?: number, appendTimeMs?: number): void;
   rejected(error: QuireError, count: number): void;
 }
 
@@ -155,14 +158,14 @@ export class OutgoingBatch implements QueuedBatch {
     return this.#message;
   }
 
-  acknowledge(baseOffset: number, duplicates: readonly Duplicate[] = []): void {
+  acknowledge(baseOffset: number, duplicates: readonly Duplicate[] = [], appendTimeMs?: number): void {
     // The encoder's buffer can be reused only when no stream needs its bytes. After a single attempt, the answer proves that they were sent. After several
     // attempts, an earlier stream may still hold them.
     if (this.attempts === 1) this.#giveBackEncoder();
     if (!this.#settle("acknowledged")) return;
     const originals = duplicates.length === 0 ? undefined : new Map(duplicates.map(({ position, originalOffset }) => [position, originalOffset]));
     for (const { completion, first, count } of this.#spans) {
-      completion.acknowledged(this.partition, baseOffset < 0 ? -1 : baseOffset + first, count, originals?.get(first));
+      completion.acknowledged(this.partition, baseOffset < 0 ? -1 : baseOffset + first, count, originals?.get(first), appendTimeMs);
     }
     this.#notifySettled();
   }

@@ -197,7 +197,7 @@ export class PartitionProducer {
       this.#leader.endSilence();
       const overtaken = this.#queue.acknowledged(batch, provesWritten);
       this.#parts.onAccepted?.(result.participant);
-      batch.acknowledge(result.baseOffset, result.duplicates);
+      batch.acknowledge(result.baseOffset, result.duplicates, result.appendTimeMs || undefined);
       this.#free(batch);
       for (const other of overtaken) {
         other.reject(overtakenError(this, other));

@@ -231,7 +231,16 @@ export class ProduceConnection<Token extends object> {
     this.#delayEndMs = Number.NEGATIVE_INFINITY;
     if (error.reason !== "THROTTLED" || !("quota" in error.details)) return this.#failed(error, unanswered);
     // A quota refuses a stream before any of its batches is read, so their outcome is known.
-    const refusal = { correlationId: 0, baseOffset: 0, replicasOnDisk: 0, leader: null, error: toStatus(error), duplicates: [], participant: 0 };
+    const refusal = {
+      correlationId: 0,
+      baseOffset: 0,
+      replicasOnDisk: 0,
+      leader: null,
+      error: toStatus(error),
+      duplicates: [],
+      participant: 0,
+      appendTimeMs: 0,
+    };
     for (const token of unanswered) this.#events.onResult(token, refusal);
     this.#failed(error, []);
   }

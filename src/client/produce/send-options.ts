@@ -34,7 +34,7 @@ export interface SendResult {
   readonly partition: number;
   /** The offset of the record, or -1 with `acks: "none"`. */
   readonly offset: number;
-  /** The timestamp of the record, in milliseconds since 1970. */
+  /** The timestamp of the record, in milliseconds since 1970. With the topic setting `timestampType: "append"`, the leader's, unless `acks` is `none`. */
   readonly timestampMs: number;
   /** The offset of an earlier record with the same `jobId`. The record is then written, but queue groups skip it. */
   readonly duplicateOf?: number;
@@ -150,8 +150,8 @@ export class SendCompletion implements Completion {
     this.#timestampMs = timestampMs;
   }
 
-  acknowledged(partition: number, offset: number, _count: number, duplicateOf?: number): void {
-    const timestampMs = this.#timestampMs;
+  acknowledged(partition: number, offset: number, _count: number, duplicateOf?: number, appendTimeMs?: number): void {
+    const timestampMs = appendTimeMs ?? this.#timestampMs;
     this.#resolve(duplicateOf === undefined ? { partition, offset, timestampMs } : { partition, offset, timestampMs, duplicateOf });
   }
 

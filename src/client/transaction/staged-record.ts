@@ -26,7 +26,7 @@ export class StagedRecord implements OutgoingRecord {
   bytes: number;
   readonly key: Uint8Array | undefined;
   headers: readonly HeaderContent[];
-  readonly timestampMs: number;
+  timestampMs: number;
   job: JobOptions | undefined;
   /** Set for the root of a flow. */
   declare flow?: { link(flowId: string): void };

@@ -111,11 +111,15 @@ class PartitionCompletion implements Completion {
     this.#done = done;
   }
 
-  acknowledged(_partition: number, baseOffset: number, count: number, duplicateOf?: number): void {
+  acknowledged(_partition: number, baseOffset: number, count: number, duplicateOf?: number, appendTimeMs?: number): void {
     // The records may already have their offsets from the next attempt.
     if (this.#attempt.hasFailed) return;
     (this.#records[this.#acknowledged] as StagedRecord).duplicateOf = duplicateOf;
-    for (let at = 0; at < count; at++) (this.#records[this.#acknowledged++] as StagedRecord).offset = baseOffset + at;
+    for (let at = 0; at < count; at++) {
+      const record = this.#records[this.#acknowledged++] as StagedRecord;
+      record.offset = baseOffset + at;
+      if (appendTimeMs !== undefined) record.timestampMs = appendTimeMs;
+    }
     if (this.#acknowledged === this.#records.length) this.#done(undefined);
   }
 

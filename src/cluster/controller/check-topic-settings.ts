@@ -1,14 +1,20 @@
 import { QuireError } from "../../base/errors.js";
-import { LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../base/feature-level.js";
-import { compactionNotEnabled, largeRecordsNotEnabled, tiersNotEnabled } from "../../base/refusals.js";
+import { APPEND_TIME_LEVEL, KAFKA_CONFIGS_LEVEL, LARGE_RECORDS_LEVEL, OPERATIONS_LEVEL, TIERS_LEVEL } from "../../base/feature-level.js";
+import { appendTimeNotEnabled, compactionNotEnabled, largeRecordsNotEnabled, tiersNotEnabled } from "../../base/refusals.js";
 import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
+import { checkKafkaConfigs } from "../../base/topics/kafka-configs.js";
 import { describeBounds, isWithin, topicBounds } from "../../base/topics/number-bounds.js";
 import { turnsTieringOn, withoutTiering } from "../../base/topics/tiering.js";
+import { TIMESTAMP_TYPES, usesAppendTime } from "../../base/topics/timestamp-type.js";
 import type { TopicSettings } from "../view.js";
+
+const STORED_FROM_LEVEL: Readonly<Record<string, number>> = { cleanup: OPERATIONS_LEVEL, timestampType: APPEND_TIME_LEVEL, kafkaConfigs: KAFKA_CONFIGS_LEVEL };
 
 /** @throws QuireError INVALID_SETTING for an invalid value or an unknown setting */
 export function checkTopicSettings(settings: Partial<TopicSettings>): void {
-  const { tiered = false, ...others } = settings;
+  const { tiered = false, timestampType = "create", kafkaConfigs = {}, ...others } = settings;
+  checkKafkaConfigs(kafkaConfigs);
+  if (!TIMESTAMP_TYPES.includes(timestampType)) throw invalid("timestampType", `is ${JSON.stringify(timestampType)}; it must be "create" or "append"`);
   if (typeof tiered !== "boolean") throw invalid("tiered", `is ${JSON.stringify(tiered)}; it must be true or false`);
   for (const [name, value] of Object.entries(others)) {
     if (value === undefined) continue;
@@ -34,12 +40,12 @@ export function checkTopicSettings(settings: Partial<TopicSettings>): void {
  * @throws QuireError FEATURE_LEVEL_UNSUPPORTED
  */
 export function settingsAtLevel(settings: Partial<TopicSettings>, featureLevel: number): Partial<TopicSettings> {
-  const hasCleanup = featureLevel >= OPERATIONS_LEVEL;
-  if (!hasCleanup && usesCompaction(settings)) throw compactionNotEnabled(featureLevel);
+  if (featureLevel < OPERATIONS_LEVEL && usesCompaction(settings)) throw compactionNotEnabled(featureLevel);
   if (featureLevel < LARGE_RECORDS_LEVEL && settings.recordBytesMax !== undefined) throw largeRecordsNotEnabled(featureLevel);
   if (featureLevel < TIERS_LEVEL && turnsTieringOn(settings)) throw tiersNotEnabled(featureLevel);
+  if (featureLevel < APPEND_TIME_LEVEL && usesAppendTime(settings)) throw appendTimeNotEnabled(featureLevel);
   const known = featureLevel < TIERS_LEVEL ? withoutTiering(settings) : settings;
-  return Object.fromEntries(Object.entries(known).filter(([name, value]) => value !== undefined && (hasCleanup || name !== "cleanup")));
+  return Object.fromEntries(Object.entries(known).filter(([name, value]) => value !== undefined && featureLevel >= (STORED_FROM_LEVEL[name] ?? 0)));
 }
 
 /**

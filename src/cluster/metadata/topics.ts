@@ -4,6 +4,7 @@ import { ROCKETMQ_LEVEL } from "../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import { topicNotFound } from "../../base/refusals.js";
+import { kafkaConfigsAfter } from "../../base/topics/kafka-configs.js";
 import { checkQuorum } from "../../base/topics/quorum-settings.js";
 import type { TopicInfo, TopicSettings, TopicSpec } from "../view.js";
 import { type Applied, type ApplyContext, type MetadataChange, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
@@ -157,13 +158,14 @@ export class Topics implements MetadataSection {
     checkQuorum({ n: replicas, w: quorums.writeQuorum, r: quorums.readQuorum });
     checkPlacements(replicas, [...targets, ...command.added], sections);
     this.#checkPartitions(topic.partitions, command.added.length);
+    const kafkaConfigs = command.settings?.kafkaConfigs && kafkaConfigsAfter(topic.settings.kafkaConfigs, command.settings.kafkaConfigs);
     const added = createPartitions({ first: topic.partitions, placements: command.added, quorums }, sections.replicaIds);
     const existing = topic.assignments.map((partition) => {
       const target = targets[partition.partition];
       return target === undefined ? partition : resized(partition, target, quorumsOf(topic, partition), index);
     });
     const assignments = [...existing, ...added];
-    const settings = { ...topic.settings, ...command.settings };
+    const settings = { ...topic.settings, ...command.settings, ...(kafkaConfigs && { kafkaConfigs }) };
     const grown = added.length > 0 && sections.featureLevel.level >= ROCKETMQ_LEVEL && { originalPartitions: topic.originalPartitions ?? topic.partitions };
     const updated: StoredTopic = {
       ...topic,
@@ -265,7 +267,7 @@ function topicExists(existing: StoredTopic, requested: TopicSpec): QuireError {
     replicas === requested.replicas &&
     writeQuorum === requested.writeQuorum &&
     readQuorum === requested.readQuorum &&
-    Object.entries(requested.settings).every(([key, value]) => existing.settings[key as keyof TopicSettings] === value);
+    Object.entries(requested.settings).every(([key, value]) => key === "kafkaConfigs" || existing.settings[key as keyof TopicSettings] === value);
   const how = `${partitions} ${partitions === 1 ? "partition" : "partitions"}, N=${replicas} W=${writeQuorum} R=${readQuorum}`;
   return new QuireError(
     "TOPIC_ALREADY_EXISTS",

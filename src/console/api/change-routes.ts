@@ -1,5 +1,6 @@
 import { CLEANUPS } from "../../base/topics/cleanup.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
+import { TIMESTAMP_TYPES } from "../../base/topics/timestamp-type.js";
 import type { CreateTopicOptions, Quire, ResetGroupOptions, ResetPartition, TopicSettings, UpdateTopicOptions } from "../../client/index.js";
 import { Fields, given } from "./fields.js";
 import type { ResetAnswer } from "./messages.js";
@@ -72,13 +73,24 @@ function createTopic(quire: Quire, fields: Fields) {
 
 function updateOptions(fields: Fields): UpdateTopicOptions {
   const [partitions, writeQuorum, readQuorum] = [fields.wholeNumber("partitions"), fields.wholeNumber("writeQuorum"), fields.wholeNumber("readQuorum")];
-  return given({ partitions, writeQuorum, readQuorum, settings: settingsOf(fields.object("settings", [...NUMBER_SETTINGS, "flush", "cleanup", "tiered"])) });
+  return given({
+    partitions,
+    writeQuorum,
+    readQuorum,
+    settings: settingsOf(fields.object("settings", [...NUMBER_SETTINGS, "flush", "cleanup", "tiered", "timestampType"])),
+  });
 }
 
 function settingsOf(fields: Fields | undefined): TopicSettings | undefined {
   if (fields === undefined) return undefined;
   const numbers = Object.fromEntries(NUMBER_SETTINGS.map((name) => [name, fields.wholeNumber(name)]));
-  return given({ ...numbers, flush: fields.oneOf("flush", ["batch", "interval"]), cleanup: fields.oneOf("cleanup", CLEANUPS), tiered: fields.flag("tiered") });
+  return given({
+    ...numbers,
+    flush: fields.oneOf("flush", ["batch", "interval"]),
+    cleanup: fields.oneOf("cleanup", CLEANUPS),
+    tiered: fields.flag("tiered"),
+    timestampType: fields.oneOf("timestampType", TIMESTAMP_TYPES),
+  });
 }
 
 async function resetGroup(quire: Quire, { group, kafka }: { readonly group: string; readonly kafka: boolean }, body: unknown): Promise<ResetAnswer> {

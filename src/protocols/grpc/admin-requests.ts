@@ -3,6 +3,7 @@
 import { limits } from "../../base/limits.js";
 import type { Cleanup } from "../../base/topics/cleanup.js";
 import { describeBounds, isWithin, topicBounds } from "../../base/topics/number-bounds.js";
+import type { TimestampType } from "../../base/topics/timestamp-type.js";
 import type { TopicChange, TopicRequest, TopicSettings } from "../../cluster/view.js";
 import {
   type CreateTopicRequest,
@@ -10,9 +11,10 @@ import {
   FlushMode,
   type TopicMessage,
   type TopicSettingsMessage,
+  timestampTypeFrom,
   type UpdateTopicRequest,
 } from "../../wire/messages/admin-messages.js";
-import { type NumericSetting, settingFields } from "./topic-messages.js";
+import { kafkaConfigsFrom, type NumericSetting, settingFields } from "./topic-messages.js";
 import { count, integer, refuseField, required, topicName } from "./validate.js";
 
 type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
@@ -49,7 +51,8 @@ function parseSettings(message: TopicSettingsMessage): Partial<TopicSettings> {
   if (message.flushMode !== FlushMode.unspecified) settings.flush = flushMode(message.flushMode);
   if (message.cleanup !== 0) settings.cleanup = cleanup(message.cleanup);
   if (message.tiered !== undefined) settings.tiered = message.tiered;
-  return settings;
+  if (message.timestampType !== 0) settings.timestampType = timestampType(message.timestampType);
+  return { ...settings, ...kafkaConfigsFrom(message) };
 }
 
 function checkSetting(key: NumericSetting, value: number): number {
@@ -67,8 +70,22 @@ function flushMode(value: number): TopicSettings["flush"] {
 const cleanup = (value: number): Cleanup =>
   cleanupFrom(value) ?? refuseField("topic.settings.cleanup", `is ${value}, which this broker does not know`, "use 1 (delete), 2 (compact) or 3 (both)");
 
+const timestampType = (value: number): TimestampType =>
+  timestampTypeFrom(value) ?? refuseField("topic.settings.timestamp_type", `is ${value}, which this broker does not know`, "use 1 (create) or 2 (append)");
+
 const settingOfPath = new Map<string, NumericSetting>(numericSettings.map((key) => [`settings.${settingFields[key]}`, key]));
-const paths = ["partitions", "replicas", "write_quorum", "read_quorum", "settings.flush_mode", "settings.cleanup", ...settingOfPath.keys(), "settings.tiered"];
+const paths = [
+  "partitions",
+  "replicas",
+  "write_quorum",
+  "read_quorum",
+  "settings.flush_mode",
+  "settings.cleanup",
+  ...settingOfPath.keys(),
+  "settings.tiered",
+  "settings.timestamp_type",
+  "settings.kafka_configs",
+];
 
 /** Returns the changes to the fields that the update mask names. @throws QuireError INVALID_FIELD, INVALID_NAME */
 export function parseUpdateTopic(request: UpdateTopicRequest): { name: string; change: TopicChange } {
@@ -100,6 +117,12 @@ function changeOne(change: Mutable<TopicChange> & { settings: Partial<Mutable<To
       return;
     case "settings.tiered":
       change.settings.tiered = required(topic.settings?.tiered, "topic.settings.tiered");
+      return;
+    case "settings.timestamp_type":
+      change.settings.timestampType = timestampType(topic.settings?.timestampType ?? 0);
+      return;
+    case "settings.kafka_configs":
+      Object.assign(change.settings, kafkaConfigsFrom(topic.settings ?? {}));
       return;
     case "settings.cleanup":
       change.settings.cleanup = cleanup(topic.settings?.cleanup ?? 0);

@@ -63,7 +63,8 @@ export async function listTopics(edge: Edge, request: ListTopicsRequest, context
   const page = selected.slice(0, listedAtOnce(selected));
   const last = page.at(-1);
   return {
-    topics: page.map((topic) => described(edge, topic)),
+    // With the configurations of Kafka clients, a page could exceed the size of a message.
+    topics: page.map((topic) => described(edge, { ...topic, settings: { ...topic.settings, kafkaConfigs: {} } })),
     nextPageToken: found.length > page.length && last !== undefined ? encodePageToken({ after: last.name, prefix }) : "",
   };
 }

@@ -158,9 +158,9 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
   }
 
   #success(pending: PendingBatch<Init<ProduceResult>>, result: LocalProduceResult): Init<ProduceResult> {
-    const { baseOffset, replicasOnDisk, term, duplicates, participant } = result;
+    const { baseOffset, replicasOnDisk, term, duplicates, participant, appendTimeMs } = result;
     const leader = selfAsLeader(this.#edge.view, term, pending);
-    return { correlationId: pending.correlationId, baseOffset, replicasOnDisk, leader, error: null, duplicates, participant };
+    return { correlationId: pending.correlationId, baseOffset, replicasOnDisk, leader, error: null, duplicates, participant, appendTimeMs };
   }
 
   #refusal(pending: PendingBatch<Init<ProduceResult>>, error: QuireError): Init<ProduceResult> {

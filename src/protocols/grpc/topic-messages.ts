@@ -12,11 +12,13 @@ import {
   FlushMode,
   type TopicMessage,
   type TopicSettingsMessage,
+  timestampTypeFrom,
+  timestampTypeNumber,
   type UpdateTopicRequest,
 } from "../../wire/messages/admin-messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 
-export type NumericSetting = Exclude<keyof TopicSettings, "flush" | "cleanup" | "tiered">;
+export type NumericSetting = Exclude<keyof TopicSettings, "flush" | "cleanup" | "tiered" | "timestampType" | "kafkaConfigs">;
 
 /** The names of the numeric settings in admin.proto. */
 export const settingFields: Readonly<Record<NumericSetting, string>> = {
@@ -57,6 +59,7 @@ export function topicFrom(message: TopicMessage | null): TopicDescription {
   if (message === null) throw new QuireError("INTERNAL", "the controller's answer lacks the topic");
   const { settings } = message;
   const cleanup = cleanupFrom(settings?.cleanup);
+  const timestampType = timestampTypeFrom(settings?.timestampType);
   return {
     name: message.name,
     topicId: message.topicId,
@@ -77,6 +80,8 @@ export function topicFrom(message: TopicMessage | null): TopicDescription {
       ...(settings?.compactionLagMs !== undefined && { compactionLagMs: settings.compactionLagMs }),
       ...(settings?.tombstoneRetentionMs !== undefined && { tombstoneRetentionMs: settings.tombstoneRetentionMs }),
       ...tieringFrom(settings ?? {}),
+      ...(timestampType !== undefined && { timestampType }),
+      ...kafkaConfigsFrom(settings ?? {}),
     },
     createdMs: message.createdMs,
     version: message.version,
@@ -95,6 +100,9 @@ const tieringFrom = ({ tiered, localRetentionMs, localRetentionBytes }: Partial<
   ...(localRetentionBytes !== undefined && { localRetentionBytes }),
 });
 
+export const kafkaConfigsFrom = ({ kafkaConfigs = [] }: Partial<TopicSettingsMessage>): Pick<TopicSettings, "kafkaConfigs"> =>
+  kafkaConfigs.length === 0 ? {} : { kafkaConfigs: Object.fromEntries(kafkaConfigs.map(({ name, value }) => [name, value ?? null])) };
+
 export const createTopicMessage = ({ settings, validateOnly = false, ...topic }: TopicRequest): Init<CreateTopicRequest> => ({
   topic: { ...topic, ...(settings !== undefined && { settings: settingsMessage(settings) }) },
   validateOnly,
@@ -110,12 +118,20 @@ export function updateTopicMessage(name: string, { settings = {}, ...numbers }: 
   if (settings.flush !== undefined) paths.push("settings.flush_mode");
   if (settings.cleanup !== undefined) paths.push("settings.cleanup");
   if (settings.tiered !== undefined) paths.push("settings.tiered");
+  if (settings.timestampType !== undefined) paths.push("settings.timestamp_type");
+  if (settings.kafkaConfigs !== undefined) paths.push("settings.kafka_configs");
   for (const key of Object.keys(settingFields) as NumericSetting[]) if (settings[key] !== undefined) paths.push(`settings.${settingFields[key]}`);
   return { topic: { name, ...numbers, settings: settingsMessage(settings) }, updateMask: { paths } };
 }
 
 const flushModes = { batch: FlushMode.batch, interval: FlushMode.interval } as const;
 
-function settingsMessage({ flush, cleanup, ...numbers }: Partial<TopicSettings>): Init<TopicSettingsMessage> {
-  return { ...numbers, flushMode: flush === undefined ? FlushMode.unspecified : flushModes[flush], cleanup: cleanupNumber(cleanup) };
+function settingsMessage({ flush, cleanup, timestampType, kafkaConfigs = {}, ...numbers }: Partial<TopicSettings>): Init<TopicSettingsMessage> {
+  return {
+    ...numbers,
+    flushMode: flush === undefined ? FlushMode.unspecified : flushModes[flush],
+    cleanup: cleanupNumber(cleanup),
+    timestampType: timestampTypeNumber(timestampType),
+    kafkaConfigs: Object.entries(kafkaConfigs).map(([name, value]) => (value === null ? { name } : { name, value })),
+  };
 }

@@ -40,6 +40,7 @@ const Result = {
   error: bytesField(5),
   duplicates: bytesField(6),
   participant: varintField(7),
+  appendTimeMs: varintField(8),
 } as const;
 
 /** The sizes of the smallest valid items: see `ProtoReader.item`. */
@@ -130,6 +131,7 @@ function writeResponse(sink: Sink, response: Init<ProduceResponse>): void {
     writeStatus(sink, Result.error, result.error);
     if (result.duplicates !== undefined) for (const duplicate of result.duplicates) writeDuplicate(sink, Result.duplicates, duplicate);
     sink.integer(Result.participant, result.participant);
+    sink.integer(Result.appendTimeMs, result.appendTimeMs);
     sink.end();
   }
   writeThrottle(sink, Response.throttle, response.throttle);
@@ -144,6 +146,7 @@ function readResult(reader: ProtoReader): ProduceResult {
     error: null as StatusMessage | null,
     duplicates: [] as Duplicate[],
     participant: 0,
+    appendTimeMs: 0,
   };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Result.correlationId) result.correlationId = reader.integer();
@@ -152,6 +155,7 @@ function readResult(reader: ProtoReader): ProduceResult {
     else if (tag === Result.leader) result.leader = readLeader(reader.message());
     else if (tag === Result.error) result.error = readStatus(reader.message());
     else if (tag === Result.participant) result.participant = reader.integer();
+    else if (tag === Result.appendTimeMs) result.appendTimeMs = reader.integer();
     else if (tag === Result.duplicates) result.duplicates.push(readDuplicate(reader.message()));
     else reader.skip(tag);
   }

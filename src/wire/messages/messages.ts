@@ -116,6 +116,7 @@ export interface ProduceResult {
   readonly error: StatusMessage | null;
   readonly duplicates: readonly Duplicate[];
   readonly participant: number;
+  readonly appendTimeMs: number;
 }
 
 // quire/v1/fetch.proto

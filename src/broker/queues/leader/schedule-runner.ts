@@ -4,6 +4,7 @@ import { NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
 import { nextOrObstacle } from "../../../base/queues/recurrence.js";
 import { describeHolder } from "../../../base/queues/schedule-rules.js";
 import { plainHeader } from "../../../base/records/record-batch.js";
+import { usesAppendTime } from "../../../base/topics/timestamp-type.js";
 import type { ScheduleInfo } from "../../../cluster/queue-info.js";
 import { EntryKind } from "../../../replica/replica-ports.js";
 import type { HeldSchedule } from "../queues-port.js";
@@ -165,7 +166,8 @@ export class ScheduleRunner {
       this.#wait(PAUSE_MS_MAX);
       return;
     }
-    const batch = plainHeader(body, { recordCount: 1, baseTimestampMs: timeMs, maxTimestampMs: timeMs });
+    const timestampMs = usesAppendTime(services.view.topic(topic)?.settings) ? Math.floor(services.nowMs()) : timeMs;
+    const batch = plainHeader(body, { recordCount: 1, baseTimestampMs: timestampMs, maxTimestampMs: timestampMs });
     const job = { position: 0, options: { ...NO_JOB_OPTIONS, priority, tenant } };
     const { recordIndex } = this.#intake.index({ ...batch, body }, [job], { scheduleId: id, timeMs: throughMs });
     this.#isProposed = true;

@@ -4,6 +4,7 @@ import { offset } from "../../../base/ids.js";
 import { MIB } from "../../../base/limits.js";
 import { BodyFormat, type Frame } from "../../../base/records/frame.js";
 import { frameBytes } from "../../../base/records/frame-codec.js";
+import { usesAppendTime } from "../../../base/topics/timestamp-type.js";
 import type { FetchedPartition, FetchTarget, MultiFetcher } from "../../../broker/data-plane-port.js";
 import type { TopicInfo } from "../../../cluster/view.js";
 import { limitFailureLog, type ReportFailure } from "../../../tls/failure-log.js";
@@ -132,6 +133,7 @@ export class FetchHandler {
   }
 
   async #fill({ topic, topicId, partition, data, offset, bytesMax }: Wanted, frames: readonly Frame[], load: Load, fetchVersion: number): Promise<void> {
+    const hasAppendTimes = usesAppendTime(this.#edge.routing.view.topic(topic)?.settings);
     const partitionEnd = Math.min(load.bytes + bytesMax, load.bytesMax);
     for (const frame of frames) {
       if (load.bytes > 0 && load.bytes >= load.bytesMax) return;
@@ -140,7 +142,7 @@ export class FetchHandler {
       let count = frame.batch.recordCount;
       let isCut = false;
       try {
-        if (frame.bodyFormat !== BodyFormat.kafkaBatch) bytes = await this.#convert(frame, `${topicId}/${partition}`, load);
+        if (frame.bodyFormat !== BodyFormat.kafkaBatch) bytes = await this.#convert(frame, `${topicId}/${partition}`, load, hasAppendTimes);
         if (fetchVersion < FETCH_BATCHES_FROM) {
           const messages = { partition: `${topicId}/${partition}`, fetchVersion, offset, bytesMax: partitionEnd - load.bytes };
           ({ bytes, count, isCut } = await this.#messageSets.messagesOf(frame, bytes, messages));
@@ -167,13 +169,13 @@ export class FetchHandler {
   }
 
   /** A small batch is converted without a pause, and a response may have thousands of them. */
-  async #convert(frame: Frame, partition: string, load: Load): Promise<Buffer> {
+  async #convert(frame: Frame, partition: string, load: Load, hasAppendTimes: boolean): Promise<Buffer> {
     if (load.sliceBytes >= SLICE_BYTES) {
       load.sliceBytes = 0;
       await new Promise<void>((resolve) => this.#edge.routing.clock.soon(resolve));
     }
     load.sliceBytes += frameBytes(frame);
-    return await this.#converted.toKafkaBatch(frame, partition);
+    return await this.#converted.toKafkaBatch(frame, partition, hasAppendTimes);
   }
 
   #consumerOf({ connection }: KafkaCall): Consumer {

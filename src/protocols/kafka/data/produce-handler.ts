@@ -67,6 +67,7 @@ export class ProduceHandler {
         else if (request.acks === 0 || LOGGED_CODES.has(result.errorCode)) this.#logRefusal(hostOf(call.caller.address), `topic ${topic}: ${error.message}`);
       } else {
         result.baseOffset = outcome.baseOffset;
+        if (outcome.appendTimeMs !== undefined) result.appendTimeMs = outcome.appendTimeMs;
         this.#metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
       }
     }

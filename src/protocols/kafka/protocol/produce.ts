@@ -27,6 +27,8 @@ export interface PartitionResult {
   errorCode: number;
   errorMessage: string | null;
   baseOffset: number;
+  /** Only in topics with `LogAppendTime`. */
+  appendTimeMs?: number;
 }
 
 const FLEXIBLE_FROM = 9;
@@ -78,12 +80,11 @@ function readPartition(reader: KafkaReader): PartitionRecords {
 
 const UNKNOWN = -1;
 
-function writeResult(writer: KafkaWriter, { index, errorCode, errorMessage, baseOffset }: PartitionResult, version: number): void {
+function writeResult(writer: KafkaWriter, { index, errorCode, errorMessage, baseOffset, appendTimeMs = UNKNOWN }: PartitionResult, version: number): void {
   writer.int32(index);
   writer.int16(version < STORAGE_ERROR_FROM && errorCode === ErrorCode.KAFKA_STORAGE_ERROR ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode);
   writer.int64(baseOffset);
-  // The time of the append, which only topics with such timestamps have.
-  if (version >= 2) writer.int64(UNKNOWN);
+  if (version >= 2) writer.int64(appendTimeMs);
   // The log start offset, which clients need only after UNKNOWN_PRODUCER_ID.
   if (version >= 5) writer.int64(UNKNOWN);
   if (version >= 8) {

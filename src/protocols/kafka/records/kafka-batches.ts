@@ -3,7 +3,7 @@ import { limits, MIB } from "../../../base/limits.js";
 import type { Clock } from "../../../base/ports.js";
 import { ConversionCache } from "../../../base/records/conversion-cache.js";
 import type { Frame } from "../../../base/records/frame.js";
-import { KafkaBatchAt, KafkaCompression } from "../../../base/records/kafka-batch.js";
+import { KafkaAttribute, KafkaBatchAt, KafkaCompression } from "../../../base/records/kafka-batch.js";
 import { Compression } from "../../../base/records/record-batch.js";
 import { isLarge } from "../../../base/topics/size-limits.js";
 import { loadCodec } from "../../../wire/compression/codecs.js";
@@ -30,29 +30,35 @@ export class KafkaBatches {
    * or a large frame by that much.
    *
    * @param partition identifies the partition in the cache, for example by its topic id and number
+   * @param hasAppendTimes whether the topic has `LogAppendTime`. Quire's format does not store the type, so each batch with a single time then gets it
    * @throws QuireError CORRUPT_BATCH, UNSUPPORTED; at once or as a rejection
    */
-  toKafkaBatch(frame: Frame, partition: string | number): Buffer | Promise<Buffer> {
-    const key = ConversionCache.keyOf(partition, frame);
+  toKafkaBatch(frame: Frame, partition: string | number, hasAppendTimes = false): Buffer | Promise<Buffer> {
+    const key = ConversionCache.keyOf(hasAppendTimes ? `${partition}/append` : partition, frame);
     const cached = this.#cache.find(key);
     if (cached !== undefined) return cached;
-    if (frame.batch.compression !== Compression.none || frame.body.length > SLICE_BYTES) return this.#cache.convert(key, () => this.#convertInSlices(frame));
+    if (frame.batch.compression !== Compression.none || frame.body.length > SLICE_BYTES)
+      return this.#cache.convert(key, () => this.#convertInSlices(frame, hasAppendTimes));
     const conversion = new RecordsToKafka(frame.batch, frame.body);
     advance(conversion, frame, Number.POSITIVE_INFINITY);
-    return this.#cache.add(key, withHeader(conversion.output.written, frame, conversion, KafkaCompression.none));
+    return this.#cache.add(key, withHeader(conversion.output.written, frame, conversion, KafkaCompression.none | timestampTypeOf(conversion, hasAppendTimes)));
   }
 
-  async #convertInSlices(frame: Frame): Promise<Buffer> {
+  async #convertInSlices(frame: Frame, hasAppendTimes: boolean): Promise<Buffer> {
     const isCompressed = frame.batch.compression !== Compression.none;
     const conversion = new RecordsToKafka(frame.batch, isCompressed ? await uncompressBatch(nameOf(frame), frame.batch, frame.body) : frame.body);
     while (advance(conversion, frame, SLICE_BYTES)) await new Promise<void>((resolve) => this.#clock.soon(resolve));
+    const type = timestampTypeOf(conversion, hasAppendTimes);
     const plain = conversion.output.written;
     const bytesMax = limits.batchBytes + (isLarge(frame.body.length) ? frame.body.length : 0);
-    if (plain.length <= bytesMax) return withHeader(plain, frame, conversion, KafkaCompression.none);
+    if (plain.length <= bytesMax) return withHeader(plain, frame, conversion, KafkaCompression.none | type);
     const records = await (await loadCodec("gzip")).compress(plain.subarray(KafkaBatchAt.records));
-    return withHeader(Buffer.concat([plain.subarray(0, KafkaBatchAt.records), records]), frame, conversion, KafkaCompression.gzip);
+    return withHeader(Buffer.concat([plain.subarray(0, KafkaBatchAt.records), records]), frame, conversion, KafkaCompression.gzip | type);
   }
 }
+
+const timestampTypeOf = ({ hasOneTimestamp }: RecordsToKafka, hasAppendTimes: boolean): number =>
+  hasAppendTimes && hasOneTimestamp ? KafkaAttribute.logAppendTime : 0;
 
 const nameOf = ({ baseOffset }: Frame): string => `the batch at offset ${baseOffset}`;
 
@@ -64,13 +70,13 @@ function advance(conversion: RecordsToKafka, frame: Frame, bytes: number): boole
   }
 }
 
-const withHeader = (batch: Buffer, { baseOffset, term, batch: { recordCount } }: Frame, conversion: RecordsToKafka, compression: number): Buffer =>
+const withHeader = (batch: Buffer, { baseOffset, term, batch: { recordCount } }: Frame, conversion: RecordsToKafka, attributes: number): Buffer =>
   writeBatchHeader(batch, {
     baseOffset,
     offsetSpan: recordCount,
     recordCount,
     leaderEpoch: term,
-    attributes: compression,
+    attributes,
     baseTimestampMs: conversion.firstTimestampMs,
     maxTimestampMs: conversion.maxTimestampMs,
   });

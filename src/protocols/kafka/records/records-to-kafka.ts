@@ -14,6 +14,7 @@ export class RecordsToKafka {
   /** The timestamp of the first record, from which Kafka counts the others. */
   firstTimestampMs = 0;
   maxTimestampMs = Number.NEGATIVE_INFINITY;
+  hasOneTimestamp = true;
   readonly #body: Buffer;
   readonly #batch: Pick<RecordBatchHeader, "recordCount" | "baseTimestampMs">;
   readonly #cursor: RecordsCursor;
@@ -54,6 +55,7 @@ export class RecordsToKafka {
     if (this.#count === 0) this.firstTimestampMs = timestampMs;
     if (timestampMs > this.maxTimestampMs) this.maxTimestampMs = timestampMs;
     const deltaMs = timestampMs - this.firstTimestampMs;
+    if (deltaMs !== 0) this.hasOneTimestamp = false;
     const headers = this.#headers;
     const numbers = this.#findHeaders();
     let size = 1 + signedSize(deltaMs) + signedSize(this.#count) + spanSize(keyStart, keyEnd) + spanSize(valueStart, valueEnd) + signedSize(numbers / 4);

@@ -14,10 +14,24 @@ export interface KafkaSettings {
   readonly batchBytesMax: number;
   /** Whether a Metadata request may create a topic. */
   readonly autoCreateTopics: boolean;
+  readonly defaultPartitions: number;
   readonly topicDefaults: TopicSettings;
+  /** `topics.localRetentionMs`. */
+  readonly localRetentionMs: number;
   /** Whether this broker has `tiering.store`. */
   readonly hasStore?: boolean;
   readonly dataFolder: string;
+  /** The settings that only DescribeConfigs reads. */
+  readonly described: {
+    readonly listen: string;
+    readonly hasTls: boolean;
+    readonly hasLogins: boolean;
+    readonly retentionCheckMs: number;
+    readonly groupExpireMs: number;
+    readonly producerExpireMs: number;
+    readonly initialRebalanceDelayMs: number;
+    readonly sessionTimeoutMs: number;
+  };
 }
 
 export interface KafkaAddress {

@@ -43,9 +43,9 @@ export async function findNamedTopics(
 }
 
 /** Returns the code for the case that the topic is still missing afterwards. */
-async function create({ routing }: KafkaEdge, name: string, call: KafkaCall): Promise<number> {
+async function create({ routing, settings }: KafkaEdge, name: string, call: KafkaCall): Promise<number> {
   try {
-    await createTopic(routing, { name }, call);
+    await createTopic(routing, { name, partitions: settings.defaultPartitions }, call);
     call.auditChange({ name }, "OK");
     return ErrorCode.LEADER_NOT_AVAILABLE;
   } catch (error) {

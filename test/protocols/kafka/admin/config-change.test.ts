@@ -77,7 +77,7 @@ test("Kafka's defaults for flushing do not switch off syncs, and a request to sy
 
 test("a value that would mislead, an unknown name and a malformed value are refused with the reason", () => {
   const cases: [string, string, RegExp][] = [
-    ["message.timestamp.type", "LogAppendTime", /use CreateTime, because/],
+    ["message.timestamp.type", "BrokerTime", /use CreateTime or LogAppendTime/],
     ["unclean.leader.election.enable", "true", /use false/],
     ["retention.mss", "1", /did you mean retention\.ms\?/],
     ["retention.ms", "1e3", /whole number/],
@@ -135,7 +135,7 @@ test("the deletion of an unknown configuration changes nothing", () => {
 });
 
 const newTopic = (name: string, configs: { name: string; value: string }[] = []) =>
-  topicRequestOf({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs }, defaults);
+  topicRequestOf({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs }, defaults, 8);
 
 test("a new topic gets the last value of a repeated configuration", () => {
   const configs = ["5000", "7000"].map((value) => ({ name: "retention.ms", value }));

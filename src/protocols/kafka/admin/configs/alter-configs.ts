@@ -7,10 +7,12 @@ import type { IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse } 
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";
 import { outcomeOf, refuse, SUCCESS, shortened } from "../refusal.js";
-import { auditedConfigs, type ConfigEdit, changeOf, editsAtLevel, replacingEdits } from "./config-change.js";
+import { auditedConfigs, type ConfigEdit, ConfigOperation, editsAtLevel, replacingEdits } from "./config-change.js";
+import { defaultsOf } from "./config-entries.js";
 import type { ConfigRefusalLog } from "./config-refusal-log.js";
 import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
-import { defaultState } from "./topic-configs.js";
+import { keepingChangeOf } from "./kept-configs.js";
+import { defaultStateFor } from "./topic-configs.js";
 
 interface Alteration<Config> {
   readonly resources: readonly (ConfigResource & { readonly configs: readonly Config[] })[];
@@ -28,25 +30,29 @@ export const incrementalAlterConfigs = (
 ): Promise<IncrementalAlterConfigsResponse> => alter(edge, request, (edits) => edits, call, logRefusal);
 
 async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
-  { routing, settings }: KafkaEdge,
+  edge: KafkaEdge,
   { resources, validateOnly }: Alteration<Config>,
   editsOf: (configs: readonly Config[]) => readonly ConfigEdit[],
   call: KafkaCall,
   logRefusal: ConfigRefusalLog,
 ): Promise<AlterConfigsResponse> {
+  const { routing } = edge;
   checkCount(resources.length, "resources");
   const responses = await answerEach(routing.clock, distinct(resources, keyOfResource), async ({ item: { configs, ...resource }, isRepeated }) => {
     const { resourceName: name } = resource;
     try {
       if (isRepeated) refuseRepeated(name);
-      if (kindOf(resource) === "broker") refuse("INVALID_REQUEST", "a broker reads its settings when it starts; change its settings file, and restart it");
+      if (kindOf(resource) === "broker") {
+        await checkBrokerEdits(editsOf(configs), call);
+        return { ...resource, ...SUCCESS };
+      }
       await need(call, "alter", "topic", name);
       await audited(call, validateOnly ? undefined : { topic: { name: shortened(name), configs: auditedConfigs(configs) } }, async () => {
         checkTopicName(name);
         // Some edits depend on the present settings, such as an append to a list.
         const topic = await newestTopic(routing, name, call);
         const edits = editsAtLevel(editsOf(configs), routing.view.featureLevel);
-        const change = changeOf(edits, topic, defaultState({ replicas: topic.replicas, settings: settings.topicDefaults }));
+        const change = keepingChangeOf(edits, { topic, defaults: defaultStateFor(topic, defaultsOf(edge)) }, routing.view.featureLevel);
         if (!validateOnly && Object.keys(change).length > 0) await updateTopic(routing, name, change, call);
       });
       return { ...resource, ...SUCCESS };
@@ -57,4 +63,11 @@ async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
     }
   });
   return { responses };
+}
+
+/** Deletions succeed, because nothing is set at run time. Kafka's tool for reassignments deletes the throttles of all brokers when it ends. */
+async function checkBrokerEdits(edits: readonly ConfigEdit[], call: KafkaCall): Promise<void> {
+  await need(call, "alter", "cluster");
+  if (edits.every(({ configOperation }) => configOperation === ConfigOperation.delete)) return;
+  refuse("INVALID_REQUEST", "a broker reads its settings when it starts; change its settings file, and restart it");
 }

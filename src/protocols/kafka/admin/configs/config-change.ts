@@ -86,6 +86,10 @@ function textAfter({ name, value, configOperation }: ConfigEdit, config: TopicCo
     refuse("INVALID_REQUEST", `the operation for ${name} is ${configOperation}; use 0 (set), 1 (delete), 2 (append) or 3 (subtract)`);
   }
   if (config.type !== "list") refuse("INVALID_CONFIG", `${name} is not a list; set it instead`, "INVALID_SETTING");
-  const [before, items] = [listOf(config.show(state)), listOf(value)];
-  return (configOperation === ConfigOperation.append ? [...before, ...items] : before.filter((item) => !items.includes(item))).join(",");
+  return editedList(config.show(state), { value, configOperation });
+}
+
+export function editedList(list: string, { value, configOperation }: { readonly value: string; readonly configOperation: number }): string {
+  const [before, items] = [listOf(list), listOf(value)];
+  return (configOperation === ConfigOperation.append ? [...new Set([...before, ...items])] : before.filter((item) => !items.includes(item))).join(",");
 }

@@ -28,6 +28,6 @@ export const limitOrZero = (value: number, bounds: NumberBounds): number => (val
 
 export const listOf = (text: string): string[] => text.split(",").flatMap((item) => item.trim() || []);
 
-export function oneOf(given: Given, words: readonly string[]): void {
-  if (!words.includes(given.text.toLowerCase())) refuseValue(given, `use ${words.join(" or ")}`);
+export function oneOf(given: Given, words: readonly string[]): string {
+  return words.find((word) => word.toLowerCase() === given.text.toLowerCase()) ?? refuseValue(given, `use ${words.join(" or ")}`);
 }

@@ -3,7 +3,8 @@ import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, checkCount, distinct, ITEMS_MAX, need } from "../admin-steps.js";
 import { outcomeOf, refuse, SUCCESS, shown } from "../refusal.js";
 import { userTopic } from "../topics/user-topic.js";
-import { brokerEntries, type ConfigEntry, defaultsOf, isDefault, topicEntries } from "./config-entries.js";
+import { brokerEntries } from "./broker-entries.js";
+import { type ConfigEntry, defaultsOf, isDefault, topicEntries } from "./config-entries.js";
 import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
 
 export async function describeConfigs(edge: KafkaEdge, request: DescribeConfigsRequest, call: KafkaCall): Promise<DescribeConfigsResponse> {

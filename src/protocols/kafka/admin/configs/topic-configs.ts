@@ -3,15 +3,26 @@
 import { type Cleanup, tombstoneRetentionOf } from "../../../../base/topics/cleanup.js";
 import { topicBounds } from "../../../../base/topics/number-bounds.js";
 import { majority } from "../../../../base/topics/quorum-settings.js";
+import { usesAppendTime } from "../../../../base/topics/timestamp-type.js";
 import type { TopicChange, TopicSettings, TopicSpec } from "../../../../cluster/view.js";
 import { type Given, LONG_MAX, limitOrZero, listOf, nearest, oneOf, refuseValue, wholeNumber } from "./config-values.js";
 import { COPY_DISABLE, DELETE_ON_DISABLE, ENABLE } from "./tiered-after.js";
 
 export type TopicState = Pick<TopicSpec, "replicas" | "writeQuorum" | "settings">;
 export type ConfigChange = Pick<TopicChange, "writeQuorum" | "settings">;
-export type ClusterDefaults = Pick<TopicSpec, "replicas" | "settings">;
+export interface ClusterDefaults extends Pick<TopicSpec, "replicas" | "settings"> {
+  readonly partitions?: number;
+  /** Above 0 if new topics are tiered. */
+  readonly localRetentionMs?: number;
+}
 
 export const defaultState = ({ replicas, settings }: ClusterDefaults): TopicState => ({ replicas, writeQuorum: majority(replicas), settings });
+
+/** The defaults for an existing topic. Those of tiering apply only if it is tiered, so that a reset does not upload an older topic. */
+export function defaultStateFor(topic: TopicState, { settings, localRetentionMs = 0 }: ClusterDefaults): TopicState {
+  const tiering = localRetentionMs > 0 && topic.settings.tiered !== undefined && { tiered: true, localRetentionMs };
+  return defaultState({ replicas: topic.replicas, settings: { ...settings, ...tiering } });
+}
 
 /** The numbers of the protocol. */
 export const ConfigType = { boolean: 1, string: 2, int: 3, long: 5, double: 6, list: 7 } as const;
@@ -26,9 +37,11 @@ export interface TopicConfig {
   show(state: TopicState): string;
   /** @throws QuireError INVALID_SETTING */
   set(given: Given, state: TopicState): ConfigChange;
+  /** Whether an accepted value may be read back. Default: if setting it again would not change what `show` returns. */
+  holds?(given: Given, state: TopicState): boolean;
 }
 
-type Meaning = Pick<TopicConfig, "doc" | "show" | "set">;
+type Meaning = Pick<TopicConfig, "doc" | "show" | "set" | "holds">;
 
 const row = (name: string, type: TopicConfig["type"], brokerName: string, meaning: Meaning): TopicConfig => ({
   name,
@@ -67,6 +80,11 @@ function writeQuorumOf(given: Given, { replicas, writeQuorum }: TopicState): num
   return asked === writeQuorum ? asked : Math.min(replicas, Math.max(majority(replicas), asked));
 }
 
+function lowerSegmentAge(given: Given, { settings }: TopicState): ConfigChange {
+  const segmentAgeMs = limitOrZero(wholeNumber(given, 1), topicBounds.segmentAgeMs);
+  return segmentAgeMs > 0 && segmentAgeMs < (settings.segmentAgeMs || Number.POSITIVE_INFINITY) ? change({ segmentAgeMs }) : {};
+}
+
 const MAPPED: readonly TopicConfig[] = [
   row("cleanup.policy", "list", "log.cleanup.policy", {
     doc: "Quire's cleanup.",
@@ -96,13 +114,11 @@ const MAPPED: readonly TopicConfig[] = [
   }),
   // After segment.ms, so that the smaller of both wins.
   row("max.compaction.lag.ms", "long", "log.cleaner.max.compaction.lag.ms", {
-    doc: "Lowers segment.ms, which is the longest time between two passes of compaction, and is not stored.",
+    doc: "Lowers segment.ms, which is the longest time between two passes of compaction.",
     // A client that sends back what it has read would cancel an increase of segment.ms if this row showed the same value.
     show: () => LONG_MAX,
-    set(given, { settings }) {
-      const segmentAgeMs = limitOrZero(wholeNumber(given, 1), topicBounds.segmentAgeMs);
-      return segmentAgeMs > 0 && segmentAgeMs < (settings.segmentAgeMs || Number.POSITIVE_INFINITY) ? change({ segmentAgeMs }) : {};
-    },
+    set: lowerSegmentAge,
+    holds: (given, state) => lowerSegmentAge(given, state).settings === undefined,
   }),
   row("min.compaction.lag.ms", "long", "log.cleaner.min.compaction.lag.ms", {
     doc: "Quire's compactionLagMs.",
@@ -119,6 +135,15 @@ const MAPPED: readonly TopicConfig[] = [
     show: ({ settings }) => String(Math.max(settings.batchBytesMax, settings.recordBytesMax ?? 0)),
     set: (given, state) => change(sizesOf(given, state)),
   }),
+  row("message.timestamp.type", "string", "log.message.timestamp.type", {
+    doc: "Quire's timestampType.",
+    show: ({ settings }) => (usesAppendTime(settings) ? "LogAppendTime" : "CreateTime"),
+    set(given, { settings }) {
+      if (oneOf(given, ["CreateTime", "LogAppendTime"]) === "LogAppendTime") return change({ timestampType: "append" });
+      // A controller of an earlier release does not know the setting.
+      return settings.timestampType === undefined ? {} : change({ timestampType: "create" });
+    },
+  }),
   row("min.insync.replicas", "int", "min.insync.replicas", {
     doc: "Quire's writeQuorum: at least a majority of the replicas, and at most all.",
     show: ({ writeQuorum }) => String(writeQuorum),
@@ -126,9 +151,9 @@ const MAPPED: readonly TopicConfig[] = [
   }),
   // Kafka's defaults never sync. A copy of them must not switch off Quire's syncs, so these two rows lead only to the mode `batch`.
   row("flush.messages", "long", "log.flush.interval.messages", {
-    doc: "1 selects Quire's flush mode batch. Other values have no effect.",
+    doc: "Any limit selects Quire's flush mode batch.",
     show: ({ settings }) => (settings.flush === "batch" ? "1" : LONG_MAX),
-    set: (given) => (wholeNumber(given, 1) === 1 ? change({ flush: "batch" }) : {}),
+    set: (given) => (wholeNumber(given, 1) < Number(LONG_MAX) ? change({ flush: "batch" }) : {}),
   }),
   row("flush.ms", "long", "log.flush.interval.ms", {
     doc: "0 selects Quire's flush mode batch. Other values set flushIntervalMs, which only the mode interval uses.",
@@ -157,6 +182,8 @@ const tierSwitch = (name: string, doc: string, isOn: (tiered: boolean | undefine
   row(name, "boolean", "", {
     doc,
     show: ({ settings }) => String(isOn(settings.tiered)),
+    // The other switches mean nothing in a topic that was never tiered.
+    holds: ({ text }, { settings: { tiered } }) => text.toLowerCase() === String(isOn(tiered)) || (name !== ENABLE && tiered === undefined),
     set(given) {
       oneOf(given, ["true", "false"]);
       return {};
@@ -171,7 +198,7 @@ export const TIER_CONFIGS: readonly TopicConfig[] = [
   tierSwitch(DELETE_ON_DISABLE, `Allows ${ENABLE}=false in the same request. Uploaded records stay until retention deletes them.`, () => false),
 ];
 
-/** A configuration that only tunes Kafka's internals. A valid value is accepted, and is not stored. */
+/** A configuration that only tunes Kafka's internals. A valid value is accepted, and has no effect. */
 const ignored = (name: string, type: TopicConfig["type"], brokerName: string, value: string, words?: readonly string[]): TopicConfig =>
   row(name, type, brokerName, {
     doc: "Accepted, and without effect in Quire.",
@@ -188,6 +215,7 @@ const fixed = (name: string, type: TopicConfig["type"], brokerName: string, valu
   row(name, type, brokerName, {
     doc: `Always ${values[0]}, because ${because}.`,
     show: () => values[0],
+    holds: ({ text }) => text.toLowerCase() === values[0],
     set: (given) =>
       values.some((value) => value.toLowerCase() === given.text.toLowerCase()) ? {} : refuseValue(given, `use ${values[0]}, because ${because}`),
   });
@@ -195,7 +223,6 @@ const fixed = (name: string, type: TopicConfig["type"], brokerName: string, valu
 const ANY_TIMESTAMP = "Quire accepts records with any timestamp";
 
 const UNMAPPED: readonly TopicConfig[] = [
-  fixed("message.timestamp.type", "string", "log.message.timestamp.type", ["CreateTime"], "Quire keeps the timestamps of producers"),
   fixed("message.timestamp.before.max.ms", "long", "log.message.timestamp.before.max.ms", [LONG_MAX], ANY_TIMESTAMP),
   // One hour is the default of Kafka 4, which tools copy with the others.
   fixed("message.timestamp.after.max.ms", "long", "log.message.timestamp.after.max.ms", [LONG_MAX, "3600000"], ANY_TIMESTAMP),
@@ -203,22 +230,26 @@ const UNMAPPED: readonly TopicConfig[] = [
   fixed("max.decompressed.message.bytes", "int", "", ["2147483639"], "Quire does not unpack every batch when it arrives"),
   fixed("unclean.leader.election.enable", "boolean", "unclean.leader.election.enable", ["false"], "Quire elects no leader that lacks committed records"),
   ignored("compression.type", "string", "compression.type", "producer", ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"]),
-  ignored("compression.gzip.level", "int", "", "-1"),
-  ignored("compression.lz4.level", "int", "", "9"),
-  ignored("compression.zstd.level", "int", "", "3"),
+  ignored("compression.gzip.level", "int", "compression.gzip.level", "-1"),
+  ignored("compression.lz4.level", "int", "compression.lz4.level", "9"),
+  ignored("compression.zstd.level", "int", "compression.zstd.level", "3"),
   ignored("errors.deadletterqueue.group.enable", "boolean", "", "false"),
-  ignored("file.delete.delay.ms", "long", "", "60000"),
+  ignored("file.delete.delay.ms", "long", "log.segment.delete.delay.ms", "60000"),
   ignored("follower.replication.throttled.replicas", "list", "", ""),
-  ignored("index.interval.bytes", "int", "", "4096"),
+  ignored("index.interval.bytes", "int", "log.index.interval.bytes", "4096"),
   ignored("leader.replication.throttled.replicas", "list", "", ""),
   ignored("message.downconversion.enable", "boolean", "", "false"),
-  row("message.format.version", "string", "", { doc: "Accepted, and without effect in Quire.", show: () => "3.0-IV1", set: () => ({}) }),
-  ignored("min.cleanable.dirty.ratio", "double", "", "0.5"),
-  ignored("preallocate", "boolean", "", "false"),
+  row("message.format.version", "string", "log.message.format.version", {
+    doc: "Accepted, and without effect in Quire.",
+    show: () => "3.0-IV1",
+    set: () => ({}),
+  }),
+  ignored("min.cleanable.dirty.ratio", "double", "log.cleaner.min.cleanable.ratio", "0.5"),
+  ignored("preallocate", "boolean", "log.preallocate", "false"),
   ignored("remote.copy.lag.bytes", "long", "", "-1"),
   ignored("remote.copy.lag.ms", "long", "", "0"),
-  ignored("segment.index.bytes", "int", "", "10485760"),
-  ignored("segment.jitter.ms", "long", "", "0"),
+  ignored("segment.index.bytes", "int", "log.index.size.max.bytes", "10485760"),
+  ignored("segment.jitter.ms", "long", "log.roll.jitter.ms", "0"),
 ];
 
 /** Changes apply in this order. */

@@ -41,7 +41,7 @@ export async function createTopics(
 async function create(edge: KafkaEdge, topic: CreatableTopic, validateOnly: boolean, call: KafkaCall): Promise<CreatableTopicResult> {
   checkReady(edge.routing.view);
   const defaults = defaultsOf(edge);
-  const created = await createTopic(edge.routing, { ...topicRequestOf(topic, defaults), validateOnly }, call);
+  const created = await createTopic(edge.routing, { ...topicRequestOf(topic, defaults, edge.routing.view.featureLevel), validateOnly }, call);
   const result = { name: topic.name, topicId: created.topicId || ZERO_UUID, ...SUCCESS };
   if (!maySee(call, "topic", topic.name)) return { ...result, topicConfigErrorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, configs: [] };
   return { ...result, numPartitions: created.partitions, replicationFactor: created.replicas, configs: topicEntries(created, defaults) };

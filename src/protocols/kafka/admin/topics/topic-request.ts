@@ -5,7 +5,8 @@ import { checkTopicName } from "../../../../base/names.js";
 import type { TopicRequest } from "../../../../cluster/view.js";
 import type { CreatableTopic } from "../../protocol/generated/create-topics.js";
 import { KAFKA_INTERNAL_TOPICS } from "../../server/kafka-internal-topics.js";
-import { ConfigOperation, changeOf } from "../configs/config-change.js";
+import { ConfigOperation } from "../configs/config-change.js";
+import { keepingChangeOf } from "../configs/kept-configs.js";
 import { type ClusterDefaults, defaultState } from "../configs/topic-configs.js";
 import { refuse } from "../refusal.js";
 
@@ -13,7 +14,7 @@ import { refuse } from "../refusal.js";
 const DEFAULT = -1;
 
 /** @throws QuireError for a request that the controller need not see */
-export function topicRequestOf(topic: CreatableTopic, defaults: ClusterDefaults): TopicRequest {
+export function topicRequestOf(topic: CreatableTopic, defaults: ClusterDefaults, featureLevel: number): TopicRequest {
   checkTopicName(topic.name);
   if (KAFKA_INTERNAL_TOPICS.has(topic.name)) {
     refuse("INVALID_REQUEST", `${topic.name} is an internal topic of Kafka, which Quire does not have or need; leave it out`);
@@ -23,11 +24,11 @@ export function topicRequestOf(topic: CreatableTopic, defaults: ClusterDefaults)
   // Unlike AlterConfigs, Kafka's CreateTopics takes the last value of a repeated name.
   const configs = new Map(topic.configs.map((config) => [config.name, config]));
   const edits = [...configs.values()].map((config) => ({ ...config, configOperation: ConfigOperation.set }));
-  return { name: topic.name, ...shape, ...changeOf(edits, state, state) };
+  return { name: topic.name, ...shape, ...keepingChangeOf(edits, { topic: state, defaults: state }, featureLevel) };
 }
 
 function countedShape({ numPartitions, replicationFactor }: CreatableTopic, defaults: ClusterDefaults) {
-  const partitions = numPartitions === DEFAULT ? 1 : numPartitions;
+  const partitions = numPartitions === DEFAULT ? (defaults.partitions ?? 1) : numPartitions;
   const replicas = replicationFactor === DEFAULT ? defaults.replicas : replicationFactor;
   checkPartitionCount(partitions);
   if (replicas < 1 || replicas > limits.replicasPerPartition) {
