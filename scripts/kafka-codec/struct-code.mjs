@@ -13,6 +13,7 @@ const PRIMITIVES = {
   bool: ["bool", "boolean", "false"],
   int8: ["int8", "number", "0"],
   int16: ["int16", "number", "0"],
+  uint16: ["uint16", "number", "0"],
   int32: ["int32", "number", "0"],
   int64: ["int64", "number", "0"],
   float64: ["float64", "number", "0"],

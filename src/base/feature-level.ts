@@ -55,6 +55,9 @@ export const ISSUED_IDS_LEVEL = 9;
 /** A leader answers with the first unfinished offset of a queue group. A leader of a lower level does not know the request. */
 export const QUEUE_POSITIONS_LEVEL = 9;
 
+/** The controller describes the replicas of the metadata. A controller of a lower level does not know the request. */
+export const DESCRIBE_QUORUM_LEVEL = 9;
+
 /** The setting `abandonAfterMs` of queue groups, and the steps `unused` and `abandon`. */
 export const ABANDONED_QUEUES_LEVEL = 9;
 

@@ -254,6 +254,8 @@ export interface TopicChange {
   readonly placements?: readonly (readonly NodeId[])[];
   /** Another number of replicas starts a move of every partition. W and R then default to the majority. */
   readonly replicas?: number;
+  /** With another number of replicas: the brokers to which each existing partition moves, if the caller chooses them. */
+  readonly targets?: readonly (readonly NodeId[])[];
   readonly writeQuorum?: number;
   readonly readQuorum?: number;
   readonly settings?: Partial<TopicSettings>;

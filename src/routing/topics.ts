@@ -68,7 +68,7 @@ export async function updateTopic(routing: Routing, name: string, change: TopicC
     to: "controller",
     writes: true,
     local: async () => describeTopic(view, await admin.updateTopic(name, change)),
-    remote: (broker) => (change.placements === undefined ? broker.updateTopic(name, change) : refuseToForward("chosen brokers")),
+    remote: (broker) => ((change.placements ?? change.targets) === undefined ? broker.updateTopic(name, change) : refuseToForward("chosen brokers")),
   });
   if (context.forwarded) return updated;
   const [shown] = await Promise.all([

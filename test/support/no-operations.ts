@@ -18,5 +18,6 @@ export const noOperationsAdmin: OperationsAdmin = {
   newestGroupVersion: refuse,
   changeMqtt: refuse,
   newestMetadataIndex: refuse,
+  describeQuorum: refuse,
   appliedMetadataIndex: refuse,
 };

@@ -31,3 +31,9 @@ export function isDeviceName(name: string): boolean {
   const [fleet = "", ...own] = name.slice(DEVICE_PREFIX.length).split(":");
   return isStoredName(fleet) && (own.length === 0 || isJwtName(JWT_PREFIX + own.join(":")));
 }
+
+/** Whether a rule or a quota can name this user or role. */
+export const isAnyName = (name: string): boolean => isStoredName(name) || isJwtName(name) || isDeviceName(name);
+
+/** Whether a quota can name this client id. */
+export const isClientId = (id: string): boolean => id.length <= accessLimits.clientIdLength && /^[\x20-\x7e]*$/.test(id);

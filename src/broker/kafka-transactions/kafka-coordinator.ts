@@ -96,6 +96,12 @@ export class KafkaCoordinator {
     return { epoch: transaction.epoch, firstEpoch };
   }
 
+  /** Returns the transactional ids with all acknowledged changes. @throws QuireError as `confirm` */
+  async confirmedIds(): Promise<ReadonlyMap<string, Readonly<TransactionalId>>> {
+    await confirm({ ...this.#services, confirmMsMax: CONFIRM_MS_MAX }, this.#host.at, this.#host.replica);
+    return this.#state.all;
+  }
+
   /** Answers a participant. A transaction that is complete has had its markers, so whatever is open under its name has come late. */
   async outcome(request: TransactionRequest<"outcome">): Promise<TransactionAnswer<"outcome">> {
     // This leader may have been replaced, or the name may belong to a transaction that has not begun.

@@ -13,6 +13,7 @@ import { Coordinator } from "./coordinator/coordinator.js";
 import { CoordinatorState } from "./coordinator/coordinator-state.js";
 import { MarkerSender } from "./coordinator/marker-sender.js";
 import { mergeTransactions } from "./merge-transactions.js";
+import { type ActiveProducer, activeProducers, type ProducerQuery } from "./participant/active-producers.js";
 import { HoldTimes } from "./participant/hold-times.js";
 import { OpenTransactions } from "./participant/open-transactions.js";
 import { OpenWatch } from "./participant/open-watch.js";
@@ -58,6 +59,11 @@ export class LocalTransactions {
   /** Kafka's clients find their coordinator themselves, so their requests are never forwarded. @throws QuireError the errors of a partition that this broker does not serve */
   kafkaCoordinator(at: TopicPartition): KafkaCoordinator {
     return this.#coordinator(at).kafka;
+  }
+
+  /** @throws QuireError the errors of a partition that this broker does not serve */
+  activeProducers(at: TopicPartition, query: ProducerQuery): Promise<ActiveProducer[]> {
+    return activeProducers(this.#services.partitions.serving(at).replica, query);
   }
 
   /** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */

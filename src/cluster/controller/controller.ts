@@ -22,6 +22,7 @@ import { movesAdmin } from "./moves-admin.js";
 import { mqttAdmin } from "./mqtt-admin.js";
 import { type ProducerNamesAdmin, producersAdmin } from "./producers-admin.js";
 import { queuesAdmin } from "./queues-admin.js";
+import { type QuorumAdmin, quorumAdmin } from "./quorum-admin.js";
 import { topicsAdmin } from "./topics-admin.js";
 import { transferLeader } from "./transfer-leader.js";
 
@@ -51,6 +52,7 @@ export type Controller = ClusterAdmin &
   AccessAdmin &
   AmqpAdmin &
   MqttAdmin &
+  QuorumAdmin &
   ProducerNamesAdmin &
   ReturnType<typeof groupsAdmin>;
 
@@ -71,6 +73,7 @@ export function createController(options: ControllerOptions): Controller {
     ...accessAdmin(leader, options),
     ...amqpAdmin(leader, options),
     ...mqttAdmin(leader, options),
+    ...quorumAdmin(leader, options.view.self),
     transferLeader: (at: TopicPartition, to: NodeId) => transferLeader(options, at, to),
   };
 }

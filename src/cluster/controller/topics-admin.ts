@@ -64,7 +64,7 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
     topicId: topic.topicId,
     partitionsBefore: topic.partitions,
     added: partitions === topic.partitions ? [] : placePartitions(options, partitions - topic.partitions, replicas, change.placements),
-    ...(isResized && { resize: { replicas, targets: resizedPlacements(options, topic, replicas) } }),
+    ...(isResized && { resize: { replicas, targets: resizedPlacements(options, topic, replicas, change.targets) } }),
     ...(writeQuorum !== undefined && { writeQuorum }),
     ...(readQuorum !== undefined && { readQuorum }),
     ...(settings !== undefined && {
@@ -76,8 +76,12 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
 }
 
 /** Returns the brokers of each partition for another number of replicas. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_ENOUGH_BROKERS */
-function resizedPlacements({ view, hasRoom }: Options, topic: TopicInfo, replicas: number): (readonly NodeId[])[] {
+function resizedPlacements({ view, hasRoom }: Options, topic: TopicInfo, replicas: number, chosen: TopicChange["targets"]): readonly (readonly NodeId[])[] {
   if (view.featureLevel < OPERATIONS_LEVEL) throw operationsNotEnabled(view.featureLevel);
+  if (chosen !== undefined) {
+    checkChosenPlacements(chosen, { partitions: topic.partitions, replicas }, view);
+    return chosen;
+  }
   const chooser = new BrokerChooser(view, hasRoom);
   return topic.assignments.map((partition) => {
     const present = partition.replicas.map(({ nodeId }) => nodeId);

@@ -89,6 +89,8 @@ export async function answerAsController(routing: Routing, request: ControllerRe
       return await admin.changeMqtt(request.command);
     case "metadata-index":
       return await admin.newestMetadataIndex();
+    case "describe-quorum":
+      return await admin.describeQuorum();
     case "describe-store":
       return await storeOf(routing).describe(request.afterTopicId);
     case "take-over-store":

@@ -5,6 +5,7 @@ import type { MappingTable } from "../../base/mqtt/mapping.js";
 import type { AttachRequest, AttachResult, StoreContents } from "../../base/topics/stored-topics.js";
 import type { AmqpCommand, AmqpOutcome } from "../../cluster/amqp-info.js";
 import type { BrokerState, RemovalOptions } from "../../cluster/broker-info.js";
+import type { MetadataQuorum } from "../../cluster/controller/quorum-admin.js";
 import type { GroupVersion } from "../../cluster/group-info.js";
 import type { MoveRequest } from "../../cluster/move-info.js";
 import type { MqttCommand } from "../../cluster/mqtt-info.js";
@@ -22,7 +23,7 @@ export type ControllerRequest =
   | ({ readonly kind: "cancel-moves" } & MoveSelection)
   | { readonly kind: "throttle-moves"; readonly bytesPerSecond: number }
   | { readonly kind: "group-version"; readonly name: string }
-  /** These eight exist from feature level 9 on. */
+  /** These nine exist from feature level 9 on. */
   | { readonly kind: "describe-store"; readonly afterTopicId: string }
   | { readonly kind: "take-over-store" }
   | ({ readonly kind: "attach-topic" } & AttachRequest)
@@ -30,6 +31,7 @@ export type ControllerRequest =
   | { readonly kind: "amqp-version" }
   | { readonly kind: "change-mqtt"; readonly command: MqttCommand }
   | { readonly kind: "metadata-index" }
+  | { readonly kind: "describe-quorum" }
   | ({ readonly kind: "issued-ids" } & IssuedIds)
   /** With `confirmed`, a controller that has been replaced does not answer. Earlier releases ignore it. */
   | { readonly kind: "topic-version"; readonly name: string; readonly confirmed?: true };
@@ -55,6 +57,7 @@ export interface Answers {
   readonly "amqp-version": number;
   readonly "change-mqtt": MappingTable;
   readonly "metadata-index": number;
+  readonly "describe-quorum": MetadataQuorum;
   readonly "describe-store": StoreContents;
   readonly "take-over-store": number;
   readonly "attach-topic": AttachResult;
@@ -71,6 +74,7 @@ const READS: readonly ControllerRequest["kind"][] = [
   "topic-version",
   "amqp-version",
   "metadata-index",
+  "describe-quorum",
   "describe-store",
 ];
 

@@ -1,6 +1,6 @@
 /** Checks of the fields of SecurityService. An error never repeats a field that may hold a secret by mistake. */
 import { type AccessRule, OPERATIONS, type Quota, RESOURCES } from "../../../base/access/access.js";
-import { isDeviceName, isJwtName, isStoredName, JWT_PREFIX } from "../../../base/access/access-names.js";
+import { isAnyName, isClientId, isStoredName, JWT_PREFIX } from "../../../base/access/access-names.js";
 import { isRuleName, ruleFilterProblem } from "../../../base/access/rule-names.js";
 import { accessLimits } from "../../../base/limits.js";
 import { isTokenId } from "../../../security/logins/api-token.js";
@@ -9,10 +9,8 @@ import { count, integer, oneOf, refuseField, required } from "../validate.js";
 
 const STORED_NAMES = `1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`;
 const ANY_NAMES = `${STORED_NAMES}, or ${JWT_PREFIX} and the exact name in a JWT, or is device:FLEET:NAME for a device and device:FLEET for its role`;
-const CLIENT_ID = /^[\x20-\x7e]*$/;
 
 const shown = (text: string): string => `is ${JSON.stringify(text.slice(0, 150))}`;
-const isAnyName = (name: string): boolean => isStoredName(name) || isJwtName(name) || isDeviceName(name);
 
 /** Checks the name of a stored user or of its role. @throws QuireError INVALID_NAME */
 export function storedName(name: string, field: string): string {
@@ -80,7 +78,7 @@ export function quotaField(message: SetQuotaRequest["quota"], field: string): Qu
   const { user, clientId } = quota;
   if (user === "" && clientId === "") refuseField(field, "has neither a user nor a client id", "set at least one; * stands for each");
   if (user !== "" && user !== "*" && !isAnyName(user)) refuseField(`${field}.user`, shown(user), `use *, or ${ANY_NAMES}`, "INVALID_NAME");
-  if (clientId.length > accessLimits.clientIdLength || !CLIENT_ID.test(clientId)) {
+  if (!isClientId(clientId)) {
     refuseField(`${field}.client_id`, shown(clientId), `use at most ${accessLimits.clientIdLength} printable ASCII characters`);
   }
   const limit = (value: number, name: string): number => integer(value, `${field}.${name}`, 0, Number.MAX_SAFE_INTEGER);

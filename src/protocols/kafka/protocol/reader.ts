@@ -42,6 +42,10 @@ export class KafkaReader {
     return this.#bytes.readInt8(this.#take(1));
   }
 
+  uint16(): number {
+    return this.#bytes.readUInt16BE(this.#take(2));
+  }
+
   int16(): number {
     return this.#bytes.readInt16BE(this.#take(2));
   }

@@ -46,6 +46,10 @@ export class KafkaWriter {
     this.#at = this.#room(1).writeInt8(value, this.#at);
   }
 
+  uint16(value: number): void {
+    this.#at = this.#room(2).writeUInt16BE(value, this.#at);
+  }
+
   int16(value: number): void {
     this.#at = this.#room(2).writeInt16BE(value, this.#at);
   }

@@ -1,5 +1,6 @@
 import { assert } from "../../../base/assert.js";
 import type { Counter, Metrics } from "../../../base/ports.js";
+import type { ClusterView } from "../../../cluster/view.js";
 import { ConnectionRefusal } from "../../../listener/connection-refusal.js";
 import type { ApiFacts } from "../protocol/api-codec.js";
 import { ErrorCode } from "../protocol/error-codes.js";
@@ -8,6 +9,7 @@ import { SaslAuthenticate } from "../protocol/generated/sasl-authenticate.js";
 import { SaslHandshake } from "../protocol/generated/sasl-handshake.js";
 import { encodeResponse, type RequestHeader } from "../protocol/headers.js";
 import type { ServedApi } from "./api.js";
+import { featuresOf } from "./features.js";
 
 export const PRODUCE_KEY = 0;
 export const FETCH_KEY = 1;
@@ -18,8 +20,10 @@ export class ApiTable {
   readonly #facts = new Map<number, ApiFacts>();
   readonly #requests = new Map<number, Counter>();
   readonly #metrics: Metrics;
+  readonly #view: ClusterView;
 
-  constructor(apis: readonly ServedApi[], metrics: Metrics) {
+  constructor(apis: readonly ServedApi[], metrics: Metrics, view: ClusterView) {
+    this.#view = view;
     this.#metrics = metrics;
     for (const api of apis) this.#apis.set(api.codec.key, api);
     for (const facts of [...apis.map(({ codec }) => codec), ApiVersions, SaslHandshake, SaslAuthenticate].sort((a, b) => a.key - b.key)) {
@@ -51,7 +55,7 @@ export class ApiTable {
   /** Answers ApiVersions. A client with an unknown version gets version 0, from which it learns the versions to try. */
   versions(header: RequestHeader): Buffer[] {
     if (header.apiVersion >= ApiVersions.minVersion && header.apiVersion <= ApiVersions.maxVersion) {
-      return encodeResponse(ApiVersions, header, { apiKeys: [...this.#facts.values()].map(advertised) });
+      return encodeResponse(ApiVersions, header, { apiKeys: [...this.#facts.values()].map(advertised), ...featuresOf(this.#view.featureLevel) });
     }
     return encodeResponse(ApiVersions, { ...header, apiVersion: 0 }, { errorCode: ErrorCode.UNSUPPORTED_VERSION, apiKeys: [advertised(ApiVersions)] });
   }

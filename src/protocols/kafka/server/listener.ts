@@ -36,7 +36,7 @@ export class KafkaListener implements Listener {
     this.#options = options;
     const addressOf = (nodeId: NodeId): KafkaAddress | undefined => this.#addressOf(nodeId);
     const edge = { routing, logger, metrics, settings, statistics, logBytesOf, producerIds: new ProducerIds(routing), stopped, addressOf };
-    const table = new ApiTable(apis(edge), metrics);
+    const table = new ApiTable(apis(edge), metrics, routing.view);
     this.#listener = sockets.serve(port, {
       messages: LOGIN_MESSAGES,
       accept: ({ socket, session, failed, ended }) =>

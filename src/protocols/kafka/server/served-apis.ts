@@ -1,4 +1,5 @@
 import { adminApis } from "../admin/admin-apis.js";
+import { operatorApis } from "../admin/operator-apis.js";
 import { consumerGroupApis } from "../consumer-groups/consumer-group-apis.js";
 import { dataApis } from "../data/data-apis.js";
 import { groupApis } from "../groups/group-apis.js";
@@ -10,6 +11,7 @@ import { metadataApis } from "./metadata-apis.js";
 export const servedApis = (edge: KafkaEdge): ServedApi[] => [
   // One line for each area.
   ...adminApis(edge),
+  ...operatorApis(edge),
   ...consumerGroupApis(edge),
   ...dataApis(edge),
   ...groupApis(edge),

@@ -24,6 +24,7 @@ const PRIMITIVES: Readonly<Record<string, fc.Arbitrary<unknown>>> = {
   bool: fc.boolean(),
   int8: integer(8),
   int16: integer(16),
+  uint16: fc.nat(0xffff),
   int32: integer(32),
   int64: fc.maxSafeInteger(),
   float64: fc.double({ noNaN: true }),
