@@ -13,7 +13,8 @@ import { parseYaml, readSmallFile, YamlLimitError } from "./yaml-file.js";
  */
 export function readSettingsFile(name: string): { name: string; content: unknown } {
   try {
-    const text = textOf(readSmallFile(name));
+    // The parser does not treat no-break spaces as spaces, and text that was copied from a web page can contain them.
+    const text = unicodeText(readSmallFile(name)).replaceAll("\u00A0", " ");
     const document = parseYaml(text, { prettyErrors: true, intAsBigInt: true });
     const [[error], [warning]] = [document.errors, document.warnings];
     if (error !== undefined) throw error;
@@ -45,12 +46,12 @@ function keepDigits(_key: unknown, value: unknown): unknown {
   return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
 }
 
-function textOf(bytes: Buffer): string {
+/** Decodes text in any Unicode encoding, with any line ends. @throws Error that names the first invalid line */
+export function unicodeText(bytes: Buffer): string {
   const encoding = markedUnicode(bytes) ?? unmarkedUnicode(bytes);
   const decoder = decoderOf(encoding);
-  // The parser does not accept `\r` alone as a line end, so a comment in the first line would hide the rest of the file. It also does not treat no-break spaces
-  // as spaces, and text that was copied from a web page can contain them.
-  const text = (decoder.write(bytes) + decoder.end()).replace(/\r\n?/g, "\n").replaceAll("\u00A0", " ");
+  // The parser does not accept `\r` alone as a line end, so a comment in the first line would hide the rest of the file.
+  const text = (decoder.write(bytes) + decoder.end()).replace(/\r\n?/g, "\n");
   const invalid = text.split("\n").findIndex((line) => line.includes("\uFFFD"));
   if (invalid !== -1) throw new Error(`line ${invalid + 1} is not text in ${encoding}; save the file as UTF-8`);
   return text;

@@ -11,8 +11,8 @@ const DEPTH_MAX = 20;
 export class YamlLimitError extends Error {}
 
 /** Does not ask for the size of the file, because a pipe or a device has none. @throws YamlLimitError, or the error of the file system */
-export function readSmallFile(path: string): Buffer {
-  const bytes = Buffer.alloc(FILE_BYTES_MAX + 1);
+export function readSmallFile(path: string, bytesMax = FILE_BYTES_MAX): Buffer {
+  const bytes = Buffer.alloc(bytesMax + 1);
   const descriptor = openSync(path, "r");
   try {
     for (let length = 0; length < bytes.length; ) {
@@ -23,7 +23,7 @@ export function readSmallFile(path: string): Buffer {
   } finally {
     closeSync(descriptor);
   }
-  throw new YamlLimitError(`is larger than the limit of ${formatBytes(FILE_BYTES_MAX)}; check that it is the right file`);
+  throw new YamlLimitError(`is larger than the limit of ${formatBytes(bytesMax)}; check that it is the right file`);
 }
 
 /** Mistakes of syntax are in `errors` of the result. @throws YamlLimitError */

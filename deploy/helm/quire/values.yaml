@@ -82,6 +82,17 @@ hook:
   # An upgrade is refused unless all replicas are complete within this time. 0 skips the check, for an upgrade that repairs a broker.
   completeWithinSeconds: 120
 
+# Topics, users and other definitions, which a Job applies after each installation and upgrade. See docs/cluster-file.md.
+clusterFile:
+  # The text of the file: --set-file clusterFile.content=cluster.yaml
+  content: ""
+  # A Secret whose keys are the variables that passwordEnv names.
+  passwordsSecret: ""
+  # Deletes the objects that the file's sections do not list, with their data.
+  prune: false
+  # Accepts changes such as a shorter retention.
+  allowLoss: false
+
 metrics:
   # Serves /metrics without a login, including the names of all topics and groups.
   open: false

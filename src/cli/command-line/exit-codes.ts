@@ -17,6 +17,8 @@ export const ExitCode = {
   alreadyExists: 5,
   /** TLS has failed, the cluster does not accept the credential, or the user lacks a permission. */
   refused: 6,
+  /** `apply --check` has found a difference. */
+  drift: 7,
   bug: 70,
   /** The user interrupted the command or did not confirm a change. */
   interrupted: 130,
@@ -26,7 +28,7 @@ export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 /** The exit codes as a help text. It is one line, because yargs wraps it to the width of the terminal. */
 export const EXIT_CODES_HELP =
   "Exit codes: 0 done · 1 failed · 2 wrong arguments or settings · 3 not possible now, try again later · " +
-  "4 not found · 5 already exists · 6 access refused · 70 a bug, please report it · 130 interrupted";
+  "4 not found · 5 already exists · 6 access refused · 7 drift · 70 a bug, please report it · 130 interrupted";
 
 const BY_STATUS: Partial<Record<GrpcStatusName, ExitCode>> = {
   INVALID_ARGUMENT: ExitCode.usage,

@@ -37,6 +37,7 @@ export const devCommand = command({
       describe: `First of three ports for RabbitMQ's management API; implies --amqp. Default: ${AMQP_MANAGEMENT.usualPort}, or free ports with --amqp-port-base`,
     },
     tiered: { type: "boolean", default: false, describe: "Move the older records of new topics to a folder that stands in for S3" },
+    apply: { type: "string", requiresArg: true, describe: "File in the format of quire export, which is applied before the cluster is reported as ready" },
     json: { type: "boolean", default: false, describe: "Print the addresses as JSON when the cluster is ready, for programs" },
     verbose: { type: "boolean", default: false, describe: "Show the whole log of each broker, not only warnings and errors" },
   },
@@ -44,6 +45,7 @@ export const devCommand = command({
     ["$0 dev", "three brokers with their data in ./.quire"],
     ...listeners.map((row) => [`$0 dev --${row.name}`, `the same, for ${clientsOf(row)} too${row.dev === undefined ? "" : `; ${row.dev.effect}`}`] as const),
     ["$0 dev --tiered", "the same, with tiered storage in ./.quire/store"],
+    ["$0 dev --apply cluster.yaml", "the same, with the topics and other definitions of this file"],
     ["$0 dev --data /tmp/try --port-base 19701", "another cluster at the same time"],
   ],
   async run(args) {
@@ -52,6 +54,7 @@ export const devCommand = command({
     const managementPortBase = args["amqp-management-port-base"];
     const served = chosenListeners(managementPortBase === undefined ? args : { ...args, amqp: true });
     const folder = resolve(args.data);
+    const applyFile = args.apply === undefined ? undefined : (await import("../local/dev-file.js")).devFile(args.apply);
     const startMs = systemClock.monotonicMs();
     const stop = stopRequest();
     // Without --brokers, the suggested commands would then change another cluster.
@@ -86,6 +89,7 @@ export const devCommand = command({
     if (cluster === undefined) return printMessage("Stopped before the cluster had started.");
     try {
       await Promise.race([untilClusterComplete(cluster.addresses, { brokers: BROKERS, timeoutMs: FORM_TIMEOUT_MS, signal: stop.signal }), stop.requested]);
+      if (!stop.signal.aborted) await Promise.race([applyFile?.(cluster.addresses, stop.signal), stop.requested]);
       if (stop.signal.aborted) return;
       devConsole = await startDevConsole(cluster);
       const report = args.json ? printReady : (ready: Ready): void => reportReady(ready, hasOtherDefault, args.tiered ? tiers.store : undefined);

@@ -1,8 +1,7 @@
-import { describeFilter, isSameFilter } from "../../base/filters/filter.js";
-import type { QueueOptions, QueueSummary } from "../../client/index.js";
-import { formatDuration } from "../../config/units.js";
+import type { QueueSummary } from "../../client/index.js";
 import { queueSettingRows } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
+import { queueLosses } from "../explain/queue-losses.js";
 import { connectionOptions } from "../options/connection.js";
 import { checkQueueChange, queueSettingOptions, queueSettingsFrom } from "../options/queue-settings.js";
 import { jsonOption, yesOption } from "../options/shared-options.js";
@@ -25,27 +24,13 @@ export const queueUpdateCommand = command({
     const change = queueSettingsFrom(args);
     await withQueue(args, async (queue, before) => {
       checkQueueChange(before, change);
-      const question = lossesOf(before, change).join(" ");
+      const question = queueLosses(before, change).join(" ");
       if (question !== "" && !(await isConfirmed({ question, word: before.group, yes: args.yes }))) return;
       const after = await queue.update(change);
       return args.json ? printJson(after) : print(difference(before, after));
     });
   },
 });
-
-/** Returns a sentence for each way in which the change discards jobs that the group keeps now. */
-function lossesOf(before: QueueSummary, { onExpiry, abandonAfterMs = 0, filter, keepFinished }: QueueOptions): string[] {
-  const losses: string[] = [];
-  const discards = `This permanently discards the jobs of queue group ${before.group}`;
-  if (onExpiry === "discard" && before.onExpiry !== "discard") losses.push(`${discards} that expire, instead of keeping them as dead letters.`);
-  if (abandonAfterMs > 0 && abandonAfterMs < (before.abandonAfterMs ?? Number.POSITIVE_INFINITY))
-    losses.push(`${discards} that are past the topic's retention, once the group has had no worker for ${formatDuration(abandonAfterMs)}.`);
-  if (filter != null && !isSameFilter(filter, before.filter)) losses.push(`${discards} that have not begun and do not match: ${describeFilter(filter)}.`);
-  const kept = before.keepFinished;
-  if (kept !== undefined && ((keepFinished?.ms ?? kept.ms) < kept.ms || (keepFinished?.bytes ?? kept.bytes) < kept.bytes))
-    losses.push(`This permanently discards the results of queue group ${before.group} beyond the new limit.`);
-  return losses;
-}
 
 function difference(before: QueueSummary, after: QueueSummary): string {
   const [former, present] = [new Map(queueSettingRows(before)), new Map(queueSettingRows(after))];

@@ -57,6 +57,11 @@ export class Security {
     this.#options = options;
   }
 
+  /** Whether the connection may carry passwords and tokens. @internal */
+  get maySendSecrets(): boolean {
+    return this.#options.maySendSecrets;
+  }
+
   /** Returns the user as which this client is logged in, and its rights. */
   async caller(limits: CallLimits = {}): Promise<Caller> {
     const { user, roles, credential, unrestricted, rules } = await this.#calls.callUpgraded(securityService.GetCaller, {}, limits);

@@ -92,6 +92,20 @@ export class BackupCalls {
     }
   }
 
+  /** Returns the configurations that Kafka clients have set. A list of topics omits them. */
+  async kafkaConfigs(name: string): Promise<Record<string, string>> {
+    const { calls, cache } = this.#client.metadata;
+    const { topic } = await calls.callAt(cache.address(cache.controllerNodeId), adminService.GetTopic, { name }, {});
+    return Object.fromEntries((topic?.settings?.kafkaConfigs ?? []).map((config) => [config.name, config.value ?? ""]));
+  }
+
+  /** Changes only the named configurations. */
+  async setKafkaConfigs(topic: string, configs: Readonly<Record<string, string>>): Promise<void> {
+    const settings = { kafkaConfigs: Object.entries(configs).map(([name, value]) => ({ name, value })) };
+    const request = { topic: { name: topic, settings }, updateMask: { paths: ["settings.kafka_configs"] } };
+    await this.#client.metadata.calls.call(adminService.UpdateTopic, request, this.#adminLimits());
+  }
+
   async pauseCommits(pauseMs: number): Promise<string> {
     const timeoutMs = pauseMs + this.#client.options.adminTimeoutMs;
     return (await this.#client.metadata.calls.call(backupService.PauseCommits, { pauseMs }, { timeoutMs })).token;

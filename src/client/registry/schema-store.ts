@@ -10,7 +10,7 @@ import type { Compatibility, CompatibilityReport, SchemaSource, SchemaVersion, S
 import type { RegisteredSchema, SchemasParts, SubjectReport } from "./schemas.js";
 import { applyChange, emptySubject, type Subject, type SubjectChange, toChange } from "./subject-log.js";
 
-const TOPIC = "quire.schemas";
+export const SCHEMAS_TOPIC = "quire.schemas";
 const VERSIONS_MAX = 1_000;
 const POSITIVE = { value: 1, min: 1, max: 2 ** 31 - 1 };
 /** With `acks` below `quorum`, a change that was sent may not be readable yet, or may be lost. It is sent again after this time. */
@@ -27,7 +27,7 @@ export async function withStore<Result>(
   const timeoutMs = checkNumber("timeoutMs", limits.timeoutMs ?? parts.timeoutMs, POSITIVE);
   const timeout = new AbortController();
   const timer = parts.ports.clock.after(timeoutMs, () =>
-    timeout.abort(new QuireError("DEADLINE", `topic ${TOPIC} did not answer within ${timeoutMs} ms (timeoutMs); repeating the call is safe`)),
+    timeout.abort(new QuireError("DEADLINE", `topic ${SCHEMAS_TOPIC} did not answer within ${timeoutMs} ms (timeoutMs); repeating the call is safe`)),
   );
   try {
     return await withAnySignal([timeout.signal, parts.closing, limits.signal], (signal) => run(new SchemaStore(parts, signal)));
@@ -45,7 +45,7 @@ export class SchemaStore {
   constructor(parts: SchemasParts, signal: AbortSignal) {
     this.#parts = parts;
     this.#signal = signal;
-    this.#topic = parts.topicOf(TOPIC);
+    this.#topic = parts.topicOf(SCHEMAS_TOPIC);
   }
 
   async register(subject: string, source: SchemaSource, chosen: Compatibility | undefined): Promise<RegisteredSchema> {
@@ -115,7 +115,7 @@ export class SchemaStore {
       return this.#topic.create({ partitions: 1, settings: { retentionMs: 0, retentionBytes: 0, cleanup: "delete" }, ifNotExists: true, signal });
     });
     if (settings.retentionMs || settings.retentionBytes || (settings.cleanup ?? "delete") !== "delete" || settings.flush === "interval")
-      throw new QuireError("INVALID_SETTING", `topic ${TOPIC} can lose schemas; give it unlimited retention, the cleanup delete and the flush batch`);
+      throw new QuireError("INVALID_SETTING", `topic ${SCHEMAS_TOPIC} can lose schemas; give it unlimited retention, the cleanup delete and the flush batch`);
   }
 
   async #subject(subject: string): Promise<Subject> {

@@ -152,6 +152,8 @@ test("the help of the program and of each group of commands lists all their comm
     "broker",
     "partition",
     "move",
+    "export",
+    "apply",
     "mirror",
     "backup",
     "restore",

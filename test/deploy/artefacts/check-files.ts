@@ -17,6 +17,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
     "--set=tls.source=cert-manager,replicas=17,rackLabel=topology.kubernetes.io/zone,storage.className=ssd,priorityClassName=high,image.pullSecrets={pull}",
     "--set=nodeSelector.disk=ssd,tolerations[0].operator=Exists,podLabels.team=a,podAnnotations.note=b,env[0].name=TZ,env[0].value=UTC",
     "--set=metrics.serviceMonitor=true,metrics.tokenSecret=token,metrics.labels.release=prometheus",
+    "--set=clusterFile.content=topics: [],clusterFile.passwordsSecret=passwords,clusterFile.prune=true,clusterFile.allowLoss=true",
     "--set-file=metrics.alerts=deploy/alerts.yml",
   ],
 };
@@ -60,6 +61,14 @@ test("the chart refuses wrong values, and names the remedy", { skip }, async () 
     const { code, output } = await attempt(template(IMAGE, `--set=${value}`));
     assert.deepEqual([code, message.test(output)], [1, true], `${value}: ${output}`);
   }
+});
+
+test("a Job applies the cluster file, and prunes only if told to", { skip }, async () => {
+  const flags = ["--set=clusterFile.content=topics: []", "--show-only=templates/cluster-file.yaml"];
+  const argumentsOf = async (...more: string[]) => (await rendered("Job", ...flags, ...more)).spec.template.spec.containers[0].command.slice(4);
+  assert.equal(atob((await rendered("ConfigMap", ...flags)).binaryData["cluster.yaml"]), "topics: []");
+  assert.deepEqual(await argumentsOf(), ["/run/quire/file/cluster.yaml"]);
+  assert.deepEqual(await argumentsOf("--set=clusterFile.prune=true"), ["/run/quire/file/cluster.yaml", "--prune"]);
 });
 
 test("each listener that is on gets a port of the brokers and the services, without being known to the chart", { skip }, async () => {

@@ -51,17 +51,18 @@ export function principalField(principal: string, field: string): string {
 
 export function rulesField(messages: ChangeRulesRequest["add"], field: string): AccessRule[] {
   count(messages, field, 0, accessLimits.rulesPerRequest);
-  return messages.map((message, at) => {
-    const path = `${field}[${at}]`;
-    const principal = principalField(message.principal, `${path}.principal`);
-    const operation = oneOf([...OPERATIONS, "all" as const], message.operation, `${path}.operation`);
-    const resource = oneOf(RESOURCES, message.resource, `${path}.resource`);
-    if (resource === "queue" && message.name !== "*" && !message.name.includes(":")) {
-      refuseField(`${path}.resource`, shown(resource), "that means an AMQP queue, whose name has the form VHOST:NAME; for a queue group, use group");
-    }
-    if (resource === "mqtt") oneOf(["read", "write", "all"], operation, `${path}.operation`);
-    return { principal, deny: message.deny, operation, resource, name: resourceName(resource, message.name, `${path}.name`) };
-  });
+  return messages.map((message, at) => ruleField(message, `${field}[${at}]`));
+}
+
+export function ruleField(message: ChangeRulesRequest["add"][number], path: string): AccessRule {
+  const principal = principalField(message.principal, `${path}.principal`);
+  const operation = oneOf([...OPERATIONS, "all" as const], message.operation, `${path}.operation`);
+  const resource = oneOf(RESOURCES, message.resource, `${path}.resource`);
+  if (resource === "queue" && message.name !== "*" && !message.name.includes(":")) {
+    refuseField(`${path}.resource`, shown(resource), "that means an AMQP queue, whose name has the form VHOST:NAME; for a queue group, use group");
+  }
+  if (resource === "mqtt") oneOf(["read", "write", "all"], operation, `${path}.operation`);
+  return { principal, deny: message.deny, operation, resource, name: resourceName(resource, message.name, `${path}.name`) };
 }
 
 function resourceName(resource: AccessRule["resource"], name: string, field: string): string {

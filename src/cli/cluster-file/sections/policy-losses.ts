@@ -1,0 +1,34 @@
+import { ruleNameOfVhost } from "../../../base/amqp/amqp-permissions.js";
+import { queueRulesOf } from "../../../base/amqp/queue-rules.js";
+import type { QueueRules } from "../../../base/amqp/topology.js";
+import { plural } from "../../../base/text/format.js";
+import { PolicyTable } from "../../../cluster/metadata/amqp/policy-table.js";
+import { inlineYaml } from "../format/inline-yaml.js";
+import { amqpObjects } from "./queue-groups.js";
+import { type Cluster, may } from "./section.js";
+
+const LIMITS = ["messageTtlMs", "expiresMs", "lengthMax", "lengthBytesMax", "deliveryLimit", "ageMsMax"] as const;
+
+/** The policies of each virtual host after the actions that are planned so far. */
+const drafts = () => new Map<string, PolicyTable>();
+
+/** Plans the next change of policies, and says whether existing queues keep fewer messages. A deletion can cause that too, because another policy then applies. */
+export async function policyLosses(cluster: Cluster, vhost: string, change: (draft: PolicyTable) => void): Promise<string[]> {
+  if (!cluster.may(may("describe", "queue", `${ruleNameOfVhost(vhost)}:*`))) return ["This may delete messages of queues that you may not describe."];
+  const objects = await cluster.once(amqpObjects);
+  const tables = cluster.once(drafts);
+  const draft = tables.get(vhost) ?? new PolicyTable();
+  if (!tables.has(vhost)) for (const policy of objects.policy) if (policy.vhost === vhost) draft.set(policy);
+  tables.set(vhost, draft);
+  const queues = objects.queue.filter((queue) => queue.vhost === vhost);
+  const rulesOf = (queue: (typeof queues)[number]): QueueRules => queueRulesOf(queue.arguments, draft.policyFor(queue.type, queue.name));
+  const former = queues.map((queue) => ({ queue, before: rulesOf(queue) }));
+  change(draft);
+  const names = former.filter(({ queue, before }) => keepsLess({ before, after: rulesOf(queue) })).map(({ queue }) => inlineYaml(queue.name));
+  return names.length === 0 ? [] : [`This discards messages earlier in ${plural(names.length, "queue")}, such as ${names[0]}.`];
+}
+
+const keepsLess = ({ before, after }: Record<"before" | "after", QueueRules>): boolean =>
+  LIMITS.some((limit) => (after[limit] ?? Number.POSITIVE_INFINITY) < (before[limit] ?? Number.POSITIVE_INFINITY)) ||
+  (after.overflow === "drop-head" && before.overflow !== "drop-head" && (after.lengthMax ?? after.lengthBytesMax) !== undefined) ||
+  (after.deadLetterExchange === undefined && before.deadLetterExchange !== undefined);

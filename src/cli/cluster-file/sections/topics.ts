@@ -1,0 +1,172 @@
+import { forEachLimited } from "../../../backup/for-each-limited.js";
+import { QuireError } from "../../../base/errors.js";
+import { KAFKA_CONFIGS_LEVEL } from "../../../base/feature-level.js";
+import { limits } from "../../../base/limits.js";
+import { checkTopicName } from "../../../base/names.js";
+import { CLEANUPS, tombstoneRetentionOf } from "../../../base/topics/cleanup.js";
+import { kafkaConfigsAfter } from "../../../base/topics/kafka-configs.js";
+import { topicBounds as bounds } from "../../../base/topics/number-bounds.js";
+import { checkQuorum, majority } from "../../../base/topics/quorum-settings.js";
+import { turnsTieringOn } from "../../../base/topics/tiering.js";
+import { TIMESTAMP_TYPES } from "../../../base/topics/timestamp-type.js";
+import type { TopicDescription, TopicSettings, UpdateTopicOptions } from "../../../client/index.js";
+import { SCHEMAS_TOPIC } from "../../../client/registry/schema-store.js";
+import { newRemovals } from "../../explain/new-removals.js";
+import { checkHigherQuorums } from "../../moves/check-higher-quorums.js";
+import { ifGiven } from "../../options/topic-settings.js";
+import { choice, count, differencesOf, duration, flag, record, type Shape, size, table, text, type ValueOf } from "../format/shapes.js";
+import { type Action, type Cluster, type Comparison, may, refuseSetting, type Section } from "./section.js";
+
+const CALLS_AT_ONCE = 16;
+const REPLICAS = { min: 1, max: limits.replicasPerPartition };
+
+const settingShapes = {
+  retentionMs: duration("How long records are kept. 0: forever.", bounds.retentionMs),
+  retentionBytes: size("The size above which a partition deletes its oldest records. 0: no limit.", bounds.retentionBytes),
+  cleanup: choice("Remove old records by retention, keep the latest record of each key, or do both.", CLEANUPS),
+  compactionLagMs: duration("The minimum age of a record that compaction removes.", bounds.compactionLagMs),
+  tombstoneRetentionMs: duration("How long readers can still see that a key was deleted.", bounds.tombstoneRetentionMs),
+  tiered: flag("Whether records are uploaded to the object store."),
+  localRetentionMs: duration("How long uploaded records also stay on the disks. 0: no limit.", bounds.localRetentionMs),
+  localRetentionBytes: size("The size above which a replica deletes uploaded records from its disk. 0: no limit.", bounds.localRetentionBytes),
+  segmentBytes: size("The size at which the next segment file begins.", bounds.segmentBytes),
+  segmentAgeMs: duration("The age at which the next segment file begins. 0: no limit.", bounds.segmentAgeMs),
+  flush: choice("Sync records to disk before they are acknowledged, or at intervals.", ["batch", "interval"]),
+  flushIntervalMs: duration("The time between syncs with flush: interval.", bounds.flushIntervalMs),
+  batchBytesMax: size("The maximum size of a batch.", bounds.batchBytesMax),
+  recordBytesMax: size("The maximum size of a record. 0: the limit of the brokers.", bounds.recordBytesMax),
+  timestampType: choice("Whether records keep the timestamp of their producer, or get that of the leader.", TIMESTAMP_TYPES),
+} satisfies Record<keyof TopicSettings, Shape<unknown>>;
+
+const shape = record(
+  { name: text("The name of the topic.") },
+  {
+    partitions: count("The number of partitions, which can only grow.", { min: 1, max: limits.partitionsPerTopic }),
+    replicas: count("N: the copies of each partition.", REPLICAS),
+    writeQuorum: count("W: the replicas that have a record on disk before it is acknowledged.", REPLICAS),
+    readQuorum: count("R: the replicas that take part in an election.", REPLICAS),
+    ...settingShapes,
+    kafkaConfigs: table("The configurations that Kafka tools read back. They have no effect.", text("The value as it was set.")),
+  },
+);
+type Entry = ValueOf<typeof shape>;
+type Found = Entry & TopicDescription;
+
+/** The meaning of the settings that a description lacks until they are set. */
+const UNSET: TopicSettings = {
+  compactionLagMs: 0,
+  tombstoneRetentionMs: tombstoneRetentionOf({}),
+  tiered: false,
+  localRetentionMs: 0,
+  localRetentionBytes: 0,
+  recordBytesMax: 0,
+  timestampType: "create",
+};
+
+export const topicLabel = (name: string): string => `topic ${name}`;
+
+export const topics: Section<Entry, Found> = {
+  key: "topics",
+  description: "Topics and their settings.",
+  shape,
+  featureLevel: 1,
+  toSeeAll: [may("describe", "topic", "*")],
+  label: ({ name }) => topicLabel(name),
+  check: ({ name }) => checkTopicName(name),
+  list: listTopics,
+  isInternal: ({ name, amqpQueue }) => name === SCHEMAS_TOPIC || amqpQueue !== undefined,
+  keeps: ({ name }) => [topicLabel(`${name}.replies`)],
+  compare: ({ wanted, found }) => differencesOf(shape, { wanted: withImplied(wanted, found), found: { ...UNSET, kafkaConfigs: {}, ...found } }),
+  set(comparison, cluster) {
+    const { name, kafkaConfigs = {} } = comparison.wanted;
+    const action = setTopic(comparison, cluster);
+    if (Object.keys(kafkaConfigs).length === 0) return action;
+    if (cluster.featureLevel < KAFKA_CONFIGS_LEVEL)
+      refuseSetting("kafkaConfigs", `need feature level ${KAFKA_CONFIGS_LEVEL}; remove them, or upgrade the cluster`);
+    kafkaConfigsAfter(comparison.found?.kafkaConfigs, kafkaConfigs);
+    const run = async (): Promise<void> => {
+      await action.run();
+      await (await cluster.quire.backupCalls()).setKafkaConfigs(name, kafkaConfigs);
+    };
+    return { ...action, needs: [...action.needs, may("alter", "topic", name)], run };
+  },
+  remove: ({ name }, { quire }) => ({ needs: [may("delete", "topic", name)], run: () => quire.topic(name).delete() }),
+};
+
+/** The calls of backups ask the controller, which knows the latest changes. */
+async function listTopics({ quire, featureLevel }: Cluster): Promise<Found[]> {
+  const calls = await quire.backupCalls();
+  const all = new Map((await calls.topics()).map((topic) => [topic.name, foundOf(topic)]));
+  await forEachLimited(featureLevel < KAFKA_CONFIGS_LEVEL ? [] : [...all], CALLS_AT_ONCE, async ([name, topic]) => {
+    try {
+      const kafkaConfigs = await calls.kafkaConfigs(name);
+      if (Object.keys(kafkaConfigs).length > 0) all.set(name, { ...topic, kafkaConfigs });
+    } catch (thrown) {
+      if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND")) throw thrown;
+      all.delete(name);
+    }
+  });
+  return [...all.values()];
+}
+
+function setTopic({ wanted, found, differences }: Comparison<Entry, Found>, cluster: Cluster): Action {
+  if (found !== undefined) {
+    // Without the settings that the broker would otherwise derive, it could overrule the file.
+    const sent = ["name", "writeQuorum", "readQuorum", "tiered", ...differences.map(({ setting }) => setting)];
+    const change = Object.entries(withImplied(wanted, found)).filter(([name]) => sent.includes(name));
+    return update(found, optionsOf(Object.fromEntries(change) as Entry), cluster);
+  }
+  const topic = cluster.quire.topic(wanted.name);
+  return {
+    needs: [may("create", "topic", wanted.name)],
+    rehearse: () => topic.create({ ...optionsOf(wanted), validateOnly: true }),
+    run: () => topic.create(optionsOf(wanted)),
+  };
+}
+
+/** A local limit needs `tiered` beside it, because it would otherwise turn tiering on in another cluster. */
+function foundOf(topic: TopicDescription): Found {
+  const { tiered = false, ...settings } = topic.settings;
+  return { ...topic, cleanup: "delete", ...settings, ...((tiered || turnsTieringOn(settings)) && { tiered }) };
+}
+
+function withImplied(wanted: Entry, found: Found): Entry {
+  const { replicas = found.replicas } = wanted;
+  const quorums = replicas !== found.replicas && { writeQuorum: majority(replicas), readQuorum: majority(replicas) };
+  return { ...quorums, ...(turnsTieringOn(wanted) && { tiered: true }), ...wanted, kafkaConfigs: { ...found.kafkaConfigs, ...wanted.kafkaConfigs } };
+}
+
+const optionsOf = ({ name: _name, kafkaConfigs: _configs, partitions, replicas, writeQuorum, readQuorum, ...settings }: Entry): UpdateTopicOptions => ({
+  ...ifGiven("partitions", partitions),
+  ...ifGiven("replicas", replicas),
+  ...ifGiven("writeQuorum", writeQuorum),
+  ...ifGiven("readQuorum", readQuorum),
+  settings,
+});
+
+function update(before: TopicDescription, change: UpdateTopicOptions, cluster: Cluster): Action {
+  const { name, partitions, replicas, writeQuorum, readQuorum, settings } = { ...before, ...change };
+  if (partitions < before.partitions) refuseSetting("partitions", `is ${partitions}, but partitions cannot be removed; write ${before.partitions}`);
+  checkQuorum({ n: replicas, w: writeQuorum, r: readQuorum });
+  const losses = newRemovals(before, settings);
+  if (partitions > before.partitions) losses.push("Keys go to other partitions, so their records may be read out of order. Partitions cannot be removed.");
+  if (replicas < before.replicas) losses.push("This deletes replicas, so the topic survives fewer failures.");
+  if (writeQuorum < before.writeQuorum) losses.push("Acknowledged records are on fewer disks.");
+  if (unsyncedMs({ ...before.settings, ...settings }) > unsyncedMs(before.settings)) losses.push("A power failure can lose more acknowledged records.");
+  const topic = cluster.quire.topic(name);
+  return {
+    needs: [may("alter", "topic", name)],
+    losses,
+    async rehearse() {
+      if (replicas === before.replicas && cluster.may(may("describe", "cluster"))) await checkHigherQuorums(cluster.quire, before, change);
+      // An update has no dry run. A creation checks settings and replicas before it finds the existing topic.
+      const n = replicas > before.replicas ? replicas : 1;
+      const trial = { partitions: 1, replicas: n, writeQuorum: majority(n), readQuorum: majority(n), settings };
+      if (cluster.may(may("create", "topic", name))) await topic.create({ ...trial, validateOnly: true, ifNotExists: true });
+    },
+    // A request must name a field, even if only `kafkaConfigs` differ.
+    run: () => topic.update({ partitions, ...change }),
+  };
+}
+
+const unsyncedMs = ({ flush, flushIntervalMs = 0 }: TopicSettings): number => (flush === "interval" ? flushIntervalMs : 0);

@@ -1,0 +1,23 @@
+import { command } from "../command-line/command.js";
+import { connectionOptions, withQuire } from "../options/connection.js";
+import { jsonOption } from "../options/shared-options.js";
+import { print, printJson, printMessage } from "../output/print.js";
+
+export const exportCommand = command({
+  usage: "export",
+  summary: "Print topics, queue groups, users and all other definitions as YAML, without secrets",
+  options: {
+    schema: { type: "boolean", default: false, describe: "Print the JSON Schema of such files, for editors. Needs no cluster" },
+    ...jsonOption,
+    ...connectionOptions,
+  },
+  examples: [["$0 export > cluster.yaml", "a file to edit, to keep in version control, and to apply"]],
+  async run(args) {
+    if (args.schema) return printJson((await import("../cluster-file/cluster-file.js")).clusterFileSchema());
+    const { exportCluster, exportText } = await import("../cluster-file/export-cluster.js");
+    const exported = await withQuire(args, exportCluster);
+    if (exported.warning !== undefined) printMessage(`quire: the export is marked as partial, because ${exported.warning}`);
+    if (args.json) return printJson({ ...(exported.warning !== undefined && { partial: true }), ...exported.sections });
+    print(exportText(exported));
+  },
+});

@@ -1,0 +1,28 @@
+import { abortable } from "../../base/waiting.js";
+import { connect, type Quire } from "../../client/index.js";
+import { checkPlan } from "../cluster-file/apply-plan.js";
+import { type ClusterFile, readClusterFile } from "../cluster-file/cluster-file.js";
+import { planChanges } from "../cluster-file/plan-changes.js";
+import { planLines } from "../cluster-file/plan-text.js";
+import { printMessage } from "../output/print.js";
+
+/** Reads a cluster file before any broker starts, and returns the function that applies it. @throws QuireError INVALID_FIELD */
+export function devFile(path: string): (brokers: readonly string[], signal: AbortSignal) => Promise<void> {
+  const file = readClusterFile(path);
+  return async (brokers, signal) => {
+    const quire = await connect({ brokers, signal });
+    try {
+      await abortable(apply(quire, file), signal);
+    } finally {
+      await quire.close();
+    }
+  };
+}
+
+async function apply(quire: Quire, file: ClusterFile): Promise<void> {
+  // This cluster has no logins, so a file for production works without its secrets.
+  const plan = await planChanges(quire, file, { prunes: false, environment: undefined });
+  for (const line of planLines(plan)) printMessage(line);
+  const run = await checkPlan(plan, { allowsLoss: false });
+  await run();
+}

@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { parse } from "yaml";
+import { type ClusterFile, clusterFileSchema, parseClusterFile, readClusterFile } from "../../../src/cli/cluster-file/cluster-file.js";
+import { inlineYaml } from "../../../src/cli/cluster-file/format/inline-yaml.js";
+
+const entriesOf = ({ sections }: ClusterFile): unknown[] => [...sections.values()].flatMap((entries) => [...entries.values()]);
+const read = (content: string): unknown[] => entriesOf(parseClusterFile({ path: "f", content }));
+
+test("the shipped JSON Schema is the one that quire export --schema prints", () => {
+  assert.deepEqual(JSON.parse(readFileSync("deploy/cluster.schema.json", "utf8")), clusterFileSchema());
+});
+
+test("names that look like other values stay text, also for other readers of an export", () => {
+  const names = ["no", "007", "1e3", "0x10", "1.10", "null", "true", "2024-01-01", "__proto__", "constructor"];
+  for (const name of names) assert.deepEqual(read(`topics:\n  - name: ${name}`), [{ name }]);
+  for (const name of [...names, "<<", "a: b", "a:", "#", "*", "x\u00a0\u0085\ufffd\r\n", `"'\\`, '"\\', "1:30", " "]) {
+    const exchanges = [{ name, arguments: Object.fromEntries([[name, name]]) }];
+    assert.deepEqual(read(inlineYaml({ exchanges })), exchanges);
+    assert.equal(parse(inlineYaml(name), { version: "1.1" }), name);
+  }
+});
+
+test("a file means the same in any Unicode encoding, with any line ends, and with anchors", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "quire-test-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const text = "# ü\nx-a: &a { retentionMs: 1.5 h, partitions: 2 }\nx-b: &b { <<: *a }\ntopics:\n  - name: t\n    partitions: 1,000\n    <<: *b\n";
+  const [crlf, path] = [`\ufeff${text.replaceAll("\n", "\r\n")}`, join(folder, "f")];
+  const wide = [Buffer.from(crlf, "utf16le"), Buffer.from(crlf, "utf16le").swap16(), Buffer.from(text, "utf16le")];
+  for (const bytes of [text, crlf, text.replaceAll("\n", "\r"), text.replaceAll("  ", "\u00a0\u00a0"), ...wide]) {
+    writeFileSync(path, bytes);
+    assert.deepEqual(entriesOf(readClusterFile(path)), [{ name: "t", partitions: 1000, retentionMs: 5_400_000 }]);
+  }
+  writeFileSync(path, text, "latin1");
+  assert.throws(() => readClusterFile(path), /line 1 is not text/);
+});
+
+test("every mistake is reported with its line", () => {
+  const topic = "topics:\n  - name: a\n    ";
+  const doubling = Array.from({ length: 40 }, (_, at) => `x-${at}: &a${at + 1} [*a${at}, *a${at}]`).join("\n");
+  const mistakes: [string, RegExp][] = [
+    [`${topic}retentionBytes: 1,5GiB\n    retentionMs: 6M\n    partitions: 1.000`, /f:3: .*comma.*\nf:4: .*180d.*\nf:5: .*ambiguous/],
+    ["topics:\n  - { name: a, retentionBytes: 1,5GiB }", /f:2: a comma splits/],
+    [`${topic}retention: 7d`, /f:3: .*did you mean retentionMs or retentionBytes/],
+    [`${topic}retentionMs:`, /f:3: retentionMs is empty/],
+    [`${topic}__proto__: {}`, /f:3: "__proto__" is not known/],
+    [`${topic}name: b`, /f:3: "name" is also in line 2/],
+    [`${topic}\n  - name: a`, /f:4: topic a is also in line 2/],
+    ["topics:\n", /f:1: topics is empty/],
+    ["", /no sections/],
+    ["topics: []\n---\nusers: []", /f:2: a second document/],
+    ["topics:\n\t- name: a", /f:2: this is not valid YAML/],
+    ["topics: &a [*a]", /no anchor/],
+    [`x-a: &a0 b\n${doubling}`, /aliases expand/],
+    ["[".repeat(5_000), /f:1: /],
+    ["schedules:\n  - name: a\n    topic: a\n    cron: daily", /f:4: /],
+    ["queueGroups:\n  - name: a\n    topic: a\n    filter:\n      where: a ==", /f:5: filter.where/],
+    ["rules:\n  - { principal: bob, operation: read, resource: topic, name: a }", /f:2: .*user:NAME/],
+    ["amqpQueues:\n  - { name: a, arguments: { x-message-ttl: 60.000 } }", /f:2: .*plain digits/],
+    ["users:\n  - name: a\n    password: hunter22", /^(?!.*hunter).*f:3: .*passwordEnv or passwordFile/s],
+  ];
+  for (const [content, message] of mistakes) assert.throws(() => read(content), message);
+});
