@@ -20,6 +20,7 @@ import { subscribeRequestCodec, subscribeResponseCodec } from "../../src/wire/co
 import { workRequestCodec, workResponseCodec } from "../../src/wire/codecs/work-codec.js";
 import { loadCodec } from "../../src/wire/compression/codecs.js";
 import { lz4FrameBytes } from "../../src/wire/compression/lz4-frame.js";
+import { uncompressLz4 } from "../../src/wire/compression/portable-lz4.js";
 import { uncompressBatch } from "../../src/wire/compression/uncompress-batch.js";
 import { type Codec, MalformedRequest } from "../../src/wire/method.js";
 import { ProtoReader } from "../../src/wire/protobuf/proto-reader.js";
@@ -91,6 +92,14 @@ const compressed = (name: "gzip" | "lz4"): Target => ({
   memoryPerByte: 2 * (name === "gzip" ? 1_032 : 255),
 });
 
+function readPortableLz4(bytes: Buffer): Buffer {
+  try {
+    return uncompressLz4(bytes.subarray(4), 100_000);
+  } catch (cause) {
+    throw new QuireError("CORRUPT_BATCH", "the frame is refused", { cause });
+  }
+}
+
 function peerMessages(): Buffer[] {
   const hello = { protocolVersion: 1, clusterId: "cluster", nodeId: 1, incarnation: "first", toNodeId: 2, peerAddress: "host:1", featureLevel: 5 };
   const leaderships = { full: true, leaderships: [{ replicaSetId: replicaSetId(1), term: term(2), leads: true }] };
@@ -160,6 +169,7 @@ export const wireTargets: readonly Target[] = [
   compressed("gzip"),
   compressed("lz4"),
   { name: "the size of an LZ4 frame", valid: compressed("lz4").valid, parse: (bytes) => lz4FrameBytes(bytes.subarray(4), 0), refusals: [] },
+  { ...compressed("lz4"), name: "an LZ4 frame without native code", parse: readPortableLz4 },
   { name: "a message between brokers", valid: peerMessages, parse: receivePeerMessage, refusals: ["malformed", "CORRUPT_BATCH", "LOG_CORRUPT"] },
   {
     name: "a page token",

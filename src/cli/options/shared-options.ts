@@ -18,5 +18,5 @@ export const partitionsOption = {
 export const compressionOption = {
   choices: ["none", "gzip", "lz4", "zstd"],
   default: "none",
-  describe: "Compression of batches; zstd needs Node 22.15 or later",
+  describe: "Compression of batches",
 } as const satisfies { readonly choices: readonly CompressionName[]; readonly default: CompressionName; readonly describe: string };

@@ -100,7 +100,7 @@ export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions 
   readonly acks?: AcksName;
   /**
    * The compression of the batches that this client sends. Default: `none`. Batches below 1 KiB, and those that compression would not shrink, are sent
-   * uncompressed. `zstd` needs Node 22.15 or later to write. `lz4` needs the package `lz4-napi`, also in clients that read the batches.
+   * uncompressed. `zstd` before Node 22.15, and `lz4` without the package `lz4-napi`, run on the main thread.
    */
   readonly compression?: CompressionName;
   /**

@@ -1,12 +1,12 @@
-/** Compresses and uncompresses batch bodies in the threads of libuv. On the main thread, a body of 1 MiB would block the event loop for milliseconds. */
+/** Compresses and uncompresses batch bodies, where possible in the threads of libuv. On the main thread, a body of 1 MiB blocks the event loop for milliseconds. */
 import zlib from "node:zlib";
-import { QuireError } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
 import { Compression, type CompressionName } from "../../base/records/record-batch.js";
 import { importPackage } from "./import-package.js";
 import { lz4FrameBytes } from "./lz4-frame.js";
+import { compressLz4, uncompressLz4 } from "./portable-lz4.js";
 import { zstdFrames } from "./zstd-frames.js";
-import { uncompressWithWasm } from "./zstd-wasm.js";
+import { loadWasmCompress, uncompressWithWasm } from "./zstd-wasm.js";
 
 export interface Codec {
   compress(body: Buffer): Promise<Buffer>;
@@ -35,11 +35,11 @@ export function loadCodec(name: CodecName): Promise<Codec> {
     case "lz4":
       return loadLz4();
     case "zstd":
-      return Promise.resolve(loadZstd());
+      return loadZstd();
   }
 }
 
-/** Loads only the reading half of a codec. Every release of Node can read zstd. @throws QuireError UNSUPPORTED */
+/** Loads only the reading half of a codec. @throws QuireError UNSUPPORTED */
 export const loadUncompress = async (name: CodecName): Promise<Codec["uncompress"]> => (name === "zstd" ? uncompressZstd : (await loadCodec(name)).uncompress);
 
 type Zip = (body: Buffer, options: object, done: (error: Error | null, result: Buffer) => void) => void;
@@ -87,11 +87,9 @@ const WINDOW_BITS_MAX = 27;
 const nativeZstd = zlib as unknown as Partial<ZstdZlib>;
 export const hasNativeZstd = nativeZstd.zstdDecompress !== undefined;
 
-function loadZstd(): Codec {
+async function loadZstd(): Promise<Codec> {
   const { zstdCompress } = nativeZstd;
-  if (zstdCompress === undefined) {
-    throw new QuireError("UNSUPPORTED", `Node ${process.versions.node} has no zstd; use Node 22.15 or later, or compression gzip or lz4`);
-  }
+  if (zstdCompress === undefined) return { compress: await loadWasmCompress(), uncompress: uncompressZstd };
   return { compress: (body) => zip(zstdCompress, body, { chunkSize: chunkFor(body.length / 2) }), uncompress: uncompressZstd };
 }
 
@@ -114,6 +112,8 @@ function uncompressZstdFrame(frame: Buffer, bytesMax: number): Promise<Buffer> {
   return zip(zstdDecompress, frame, { ...boundedBy(bytesMax), params: { [ZSTD_WINDOW_LOG_MAX]: WINDOW_BITS_MAX } });
 }
 
+const portableLz4: Codec = { compress: async (body) => compressLz4(body), uncompress: async (body, bytesMax) => uncompressLz4(body, bytesMax) };
+
 let lz4: Promise<Codec> | undefined;
 
 function loadLz4(): Promise<Codec> {
@@ -122,7 +122,8 @@ function loadLz4(): Promise<Codec> {
 }
 
 async function importLz4(): Promise<Codec> {
-  const native = await importPackage<typeof import("lz4-napi")>("lz4", "lz4-napi");
+  const native = await importPackage<typeof import("lz4-napi")>("lz4", "lz4-napi").catch(() => undefined);
+  if (native === undefined) return portableLz4;
   return {
     compress: (body) => native.compressFrame(body),
     uncompress: async (body, bytesMax) => {

@@ -5,7 +5,8 @@
 
 const MAGIC = 0x184d2204;
 const VERSION = 1;
-const UNCOMPRESSED = 0x8000_0000;
+/** The bit in the size of a block that marks it as uncompressed. */
+export const LZ4_UNCOMPRESSED = 0x8000_0000;
 /** The maximum number of output bytes for each byte of a block. A length byte of 255 makes a match 255 bytes longer. */
 const GROWTH_MAX = 255;
 
@@ -21,24 +22,32 @@ export function lz4FrameBytes(frame: Buffer, enough: number): number | undefined
 }
 
 function sumBlocks(frame: Buffer, bytesOf: BlockBytes): number | undefined {
-  if (frame.length < 7 || frame.readUInt32LE(0) !== MAGIC) return undefined;
+  let total = 0;
+  const isWhole = visitLz4Blocks(frame, (from, to, isCompressed, blockBytesMax) => {
+    total += isCompressed ? bytesOf(frame, from, to, blockBytesMax) : to - from;
+  });
+  return isWhole ? total : undefined;
+}
+
+/** Returns whether the buffer is exactly one complete frame. */
+export function visitLz4Blocks(frame: Buffer, visit: (from: number, to: number, isCompressed: boolean, blockBytesMax: number) => void): boolean {
+  if (frame.length < 7 || frame.readUInt32LE(0) !== MAGIC) return false;
   const flags = frame[4] ?? 0;
   const sizeCode = ((frame[5] ?? 0) >> 4) & 7;
-  if (flags >> 6 !== VERSION || sizeCode < 4) return undefined;
+  if (flags >> 6 !== VERSION || sizeCode < 4) return false;
   const blockBytesMax = 1 << (8 + 2 * sizeCode);
   const hasBlockChecksums = (flags & 0x10) !== 0;
   let at = 7 + ((flags & 0x08) === 0 ? 0 : 8) + ((flags & 0x01) === 0 ? 0 : 4);
-  let total = 0;
   while (at + 4 <= frame.length) {
     const size = frame.readUInt32LE(at);
     at += 4;
-    if (size === 0) return at + ((flags & 0x04) === 0 ? 0 : 4) === frame.length ? total : undefined;
-    const bytes = size % UNCOMPRESSED;
-    if (bytes > frame.length - at) return undefined;
-    total += size >= UNCOMPRESSED ? bytes : bytesOf(frame, at, at + bytes, blockBytesMax);
+    if (size === 0) return at + ((flags & 0x04) === 0 ? 0 : 4) === frame.length;
+    const bytes = size % LZ4_UNCOMPRESSED;
+    if (bytes > frame.length - at) return false;
+    visit(at, at + bytes, size < LZ4_UNCOMPRESSED, blockBytesMax);
     at += bytes + (hasBlockChecksums ? 4 : 0);
   }
-  return undefined;
+  return false;
 }
 
 /** Returns the uncompressed size of a block, which is the sum of the lengths of its sequences. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
-import zlib, { crc32, gzipSync } from "node:zlib";
+import { crc32, gzipSync } from "node:zlib";
 import { MIB } from "../../../src/base/limits.js";
 import { Compression } from "../../../src/base/records/record-batch.js";
 import { bytes, type CompressionName, connect, QuireError, text } from "../../../src/client/index.js";
@@ -9,7 +9,7 @@ import type { RecordBatch } from "../../../src/wire/messages/messages.js";
 import { batchOf } from "../../support/batches.js";
 import { connected, connectTo } from "../harness.js";
 
-const NAMES: readonly CompressionName[] = ["gzip", "lz4", ...("zstdCompress" in zlib ? (["zstd"] as const) : [])];
+const NAMES: readonly CompressionName[] = ["gzip", "lz4", "zstd"];
 const VALUES = Array.from({ length: 500 }, (_, at) => `{"customer":"customer ${at % 7}","state":"paid","at":${at}}`);
 
 test("batches are sent compressed, and every reader can read them", async (context) => {
@@ -122,9 +122,7 @@ test("a damaged compressed batch is refused, and later ones can still be read", 
   }
 });
 
-test("connect refuses an unknown compression, and one that this version of Node lacks", async () => {
+test("connect refuses an unknown compression", async () => {
   const brokers = ["127.0.0.1:1"];
   await assert.rejects(connect({ brokers, compression: "brotli" as CompressionName }), /compression is "brotli"; use one of none, gzip, lz4, zstd/);
-  const refusal = connect({ brokers, compression: "zstd", connectTimeoutMs: 100 });
-  await assert.rejects(refusal, { reason: "zstdCompress" in zlib ? "BROKER_UNREACHABLE" : "UNSUPPORTED" });
 });

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import zlib from "node:zlib";
 import fc from "fast-check";
 import { compressFrameSync } from "lz4-napi";
 import { MIB } from "../../../src/base/limits.js";
@@ -8,8 +7,7 @@ import { BatchCompressor } from "../../../src/client/compression/batch-compresso
 import { type Codec, type CodecName, loadCodec, loadUncompress } from "../../../src/wire/compression/codecs.js";
 import { lz4FrameBytes } from "../../../src/wire/compression/lz4-frame.js";
 
-const hasZstd = "zstdCompress" in zlib;
-const NAMES: readonly CodecName[] = ["gzip", "lz4", ...(hasZstd ? (["zstd"] as const) : [])];
+const NAMES: readonly CodecName[] = ["gzip", "lz4", "zstd"];
 
 /** Bodies with and without repetitions, from a few bytes to several blocks of LZ4. */
 const bodies = fc
@@ -65,7 +63,6 @@ test("frames of the reference programs of lz4 and zstd can be read", async () =>
   for (const frame of frames) assert.ok((await lz4.uncompress(Buffer.from(frame, "hex"), body.length)).equals(body));
   const zstdFrame = Buffer.from("28b52ffd045875000038616171756972650100272ac00245d2b0c0", "hex");
   assert.ok((await (await loadUncompress("zstd"))(zstdFrame, body.length)).equals(body));
-  if (!hasZstd) assert.throws(() => loadCodec("zstd"), { reason: "UNSUPPORTED" });
 });
 
 test("property: the size of an LZ4 frame is never underestimated, and exact above the limit", () => {

@@ -94,7 +94,7 @@ async function copiedBatch({ baseOffset, output, recordCount, firstTimestampMs, 
   // The times of a batch are never negative, so a record without a timestamp gets a negative delta.
   const baseTimestampMs = Math.max(0, firstTimestampMs);
   const plain = plainKafkaToRecords(`the batch at offset ${baseOffset}`, { body, baseTimestampMs });
-  // Quire's format has no snappy, and Node 20 cannot write zstd. One record may be too large for a batch unless it is compressed.
+  // Quire's format has no snappy, and zstd blocks the main thread of Node 20. One record may be too large for a batch unless it is compressed.
   const codec = kafkaCompression === KafkaCompression.gzip || kafkaCompression === KafkaCompression.zstd ? "gzip" : "lz4";
   const isCompressed = plain.length >= (kafkaCompression === KafkaCompression.none ? copyLimits.readBytes : COMPRESSED_BYTES_MIN);
   const records = isCompressed ? await (await loadCodec(codec)).compress(plain) : plain;
