@@ -1,10 +1,14 @@
 // `npm run test:runners`: installs the packed package into a new project, like a user, and runs a test with a test cluster in node:test, Vitest and Jest.
+// Before that, it runs the checks of a release on both packages, with this release of Node only.
 import { spawnSync } from "node:child_process";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readCommandLine } from "./lib/command-line.mjs";
 import { packedProject } from "./lib/packed-project.mjs";
 import { root } from "./lib/project.mjs";
+import { checkInstalled, installInto } from "./release/installations.mjs";
+import { packClient, packQuire } from "./release/pack.mjs";
 
 /** Long enough for a busy machine. */
 const TIMEOUT_MS = 120_000;
@@ -17,10 +21,19 @@ const RUNNERS = {
   "Jest with ES modules": ["--experimental-vm-modules", ...JEST, "jest-module"],
 };
 
-readCommandLine("npm run test:runners\n\nRuns a test with the packed package in node:test, Vitest and Jest. Has no options.");
+readCommandLine("npm run test:runners\n\nChecks both packed packages, and runs a test with them in node:test, Vitest and Jest. Has no options.");
 await import("./build.mjs");
 
-const project = packedProject(join(root, "test", "testing", "runners"));
+const work = mkdtempSync(join(tmpdir(), "quire-runners-"));
+process.on("exit", () => rmSync(work, { recursive: true, force: true }));
+const client = await packClient(work);
+checkInstalled(process.execPath, {
+  client: installInto(join(work, "client"), [client]),
+  both: installInto(join(work, "both"), [client, packQuire(work)]),
+  programs: [],
+});
+
+const project = packedProject(join(root, "test", "testing", "runners"), [client]);
 const manual = readFileSync(join(root, "docs", "testing.md"), "utf8");
 for (const [, name, program] of manual.matchAll(/^```js\n\/\/ (\S+)\n(.*?)^```/gms)) writeFileSync(join(project, name), program);
 // A test cluster must work without native modules.

@@ -23,9 +23,10 @@ export type Client = typeof import("../../src/client/index.js");
 /** @param folder a checkout after `npm run build` */
 export function buildIn(folder: string): Build {
   const { bin, exports } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
-  const program = resolve(folder, bin.quire);
+  // The modules instead of the chunks of the package, because profiles find functions by the names of their files.
+  const program = resolve(folder, bin.quire.replace("dist/package/", "dist/src/cli/"));
   if (!existsSync(program)) throw new Error(`${folder} is not built; run npm run build there`);
-  const urlOf = (entry: string): string => pathToFileURL(resolve(folder, exports[entry]?.default ?? entry)).href;
+  const urlOf = (entry: string): string => pathToFileURL(resolve(folder, exports[entry]?.types.replace(/\.d\.ts$/, ".js") ?? entry)).href;
   return { program, client: urlOf("."), testing: urlOf("./testing") };
 }
 

@@ -1,8 +1,11 @@
 // The stages of the build, their inputs and their order.
-import { root } from "../lib/project.mjs";
+import { readManifest, root } from "../lib/project.mjs";
+import { placedAmong } from "./bundles.mjs";
 import { writeConsolePage } from "./console-page.mjs";
-import { filesIn } from "./files.mjs";
+import { filesIn, keepOnly, write } from "./files.mjs";
 import * as generate from "./generate.mjs";
+import { writeLibraries } from "./libraries.mjs";
+import { PACKAGE_FOLDER, packageCode } from "./package-code.mjs";
 import { Stages } from "./stages.mjs";
 import { checkTypes, modulesAmong, removeLeftovers, SOURCE_FOLDERS, writeDeclarations, writeJavaScript } from "./typescript.mjs";
 
@@ -28,6 +31,7 @@ export async function buildAll({ checksTypes }) {
     stages.run("declarations", ofPackage, () => writeDeclarations(ofPackage)),
     stages.run("descriptor-sets", [...protos, "proto/buf.yaml"], generate.writeDescriptorSets),
     stages.run("console-page", ofPage, writeConsolePage),
+    stages.run("libraries", [], writeLibraries),
   ]);
   // The process of esbuild would otherwise run for as long as this one.
   if (stages.hasWorked) await (await import("esbuild")).stop();
@@ -45,10 +49,20 @@ async function buildModules(stages, sources, protos) {
     stages.run("descriptors", protos, generate.writeDescriptors),
     stages.run("google-files", [], generate.writeGoogleFiles),
   ]);
-  // The bundle for CommonJS also reads the declarations of the other bundles.
+  // The code of the package also depends on the declarations of the bundles.
   const inputs = [...written.flat(), ...sources].filter((file) => /^dist\/src\/.*\.js$|^src\/.*\.d\.ts$/.test(file));
   // Each bundler looks for the files of the one before it.
-  await stages.run("bundles", inputs, async () => [await generate.writeMemberThread(), await generate.writeBundles(), await generate.writeCommonJs()].flat());
+  await stages.run("bundles", inputs, async () => {
+    const placed = placedAmong(inputs);
+    return [await generate.writeMemberThread(), await generate.writeBundles(placed), await writePackageCode(placed)].flat();
+  });
+}
+
+/** @param {readonly string[]} placed */
+async function writePackageCode(placed) {
+  const { files } = await packageCode(readManifest(), placed);
+  const written = [...files].map(([path, text]) => write(path, text));
+  return keepOnly(written, PACKAGE_FOLDER);
 }
 
 /**

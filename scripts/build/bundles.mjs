@@ -1,4 +1,4 @@
-// Creates the modules that the files `src/*/*-bundle.d.ts` declare. Packages are not part of them.
+// Creates the modules that the files `src/*/*-bundle.d.ts` declare, for the tests and commands of a clone. Dependencies are not part of them.
 import { readFileSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { root } from "../lib/project.mjs";
@@ -8,15 +8,24 @@ const SOURCE = join(root, "dist", "src");
 /** The command line loads these folders too. A second copy of their classes would break `instanceof`. */
 const SHARED_FOLDERS = ["base", "config", "observe"];
 
-/** Returns the files of the broker's bundle. */
-export const bundleBroker = () =>
-  bundle(join(SOURCE, "node", "broker.js"), "broker-bundle.js", (file) => SHARED_FOLDERS.some((folder) => file.startsWith(join(SOURCE, folder, sep))));
+/** Returns the modules that find files relative to their own place, as absolute paths. @param {readonly string[]} files */
+export const placedAmong = (files) =>
+  files.map((file) => join(root, file)).filter((file) => file.endsWith(".js") && readFileSync(file).includes("import.meta"));
 
-/** Returns the files of the client's bundle. */
-export const bundleClient = () => bundleBesideIndex(join(SOURCE, "client", "connect.js"), "client-bundle.js");
+/** Returns the files of the broker's bundle. @param {readonly string[]} placed */
+export const bundleBroker = (placed) =>
+  bundle(
+    join(SOURCE, "node", "broker.js"),
+    "broker-bundle.js",
+    (file) => placed.includes(file) || SHARED_FOLDERS.some((folder) => file.startsWith(join(SOURCE, folder, sep))),
+  );
+
+/** Returns the files of the client's bundle. @param {readonly string[]} placed */
+export const bundleClient = (placed) => bundleBesideIndex(join(SOURCE, "client", "connect.js"), "client-bundle.js", (file) => placed.includes(file));
 
 /** Returns the files of the test cluster's bundle, which contains the broker and the client. It leaves out the listeners, which its options cannot turn on. */
-export const bundleTesting = () => bundleBesideIndex(join(SOURCE, "testing", "start-test-cluster.js"), "testing-bundle.js", isListener);
+export const bundleTesting = (/** @type {readonly string[]} */ placed) =>
+  bundleBesideIndex(join(SOURCE, "testing", "start-test-cluster.js"), "testing-bundle.js", (file) => placed.includes(file) || isListener(file));
 
 /** @param {string} file */
 const isListener = (file) => file.startsWith(join(SOURCE, "protocols", sep)) && !file.startsWith(join(SOURCE, "protocols", "grpc", sep));
@@ -28,7 +37,7 @@ const isListener = (file) => file.startsWith(join(SOURCE, "protocols", sep)) && 
  * @param {string} name
  * @param {(file: string) => boolean} isLeftOut
  */
-function bundleBesideIndex(entry, name, isLeftOut = () => false) {
+function bundleBesideIndex(entry, name, isLeftOut) {
   const shared = importedBy(join(SOURCE, "client", "index.js"));
   // Only clients with consumers or workers load this large module.
   shared.add(join(SOURCE, "client", "consume", "member-thread-program.js"));
@@ -50,7 +59,7 @@ function importedBy(entry) {
 }
 
 /**
- * Returns a module for the folder of `entry`, and its source map if it has one. Leaves out the shared modules, and those that find files relative to their own place.
+ * Returns a module for the folder of `entry`, and its source map if it has one. Leaves out the shared modules.
  *
  * @param {string} entry
  * @param {string} name
@@ -58,13 +67,13 @@ function importedBy(entry) {
  */
 async function bundle(entry, name, isShared) {
   const modules = filesIn("dist/src").flatMap((file) => (file.endsWith(".js") ? [join(root, file)] : []));
-  const external = modules.filter((file) => file !== entry && (isShared(file) || readFileSync(file, "utf8").includes("import.meta")));
+  const external = modules.filter((file) => file !== entry && isShared(file));
   const { build } = await import("esbuild");
   const { outputFiles } = await build({
     absWorkingDir: SOURCE,
     entryPoints: [entry],
     outfile: join(dirname(entry), name),
-    // Lets a program's stack traces and debugger show the TypeScript files of the client. The other maps would add 3 MB to the package.
+    // Lets a program's stack traces and debugger show the TypeScript files of the client.
     sourcemap: name === "client-bundle.js",
     sourcesContent: false,
     bundle: true,

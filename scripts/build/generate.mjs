@@ -3,7 +3,6 @@ import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { root, startTool } from "../lib/project.mjs";
 import { bundleBroker, bundleClient, bundleTesting } from "./bundles.mjs";
-import { bundleCommonJs } from "./commonjs-bundle.mjs";
 import { filesIn, keepOnly, write } from "./files.mjs";
 
 const PUBLIC_FILES = [
@@ -77,14 +76,10 @@ export function writeGoogleFiles() {
   return [write(dist("client/registry/google-files.js"), `/*!\n${read("LICENSE")}*/\n${lines.join("")}`)];
 }
 
-export async function writeBundles() {
-  const bundles = await Promise.all([bundleBroker(), bundleClient(), bundleTesting()]);
+/** @param {readonly string[]} placed */
+export async function writeBundles(placed) {
+  const bundles = await Promise.all([bundleBroker(placed), bundleClient(placed), bundleTesting(placed)]);
   return bundles.flat().map(({ path, text }) => write(path, text));
-}
-
-export async function writeCommonJs() {
-  const written = [...(await bundleCommonJs())].map(([path, text]) => write(path, text));
-  return keepOnly(written, "dist/src/commonjs");
 }
 
 /**
@@ -122,8 +117,10 @@ export function licencesOf(files) {
   const packages = new Set(files.flatMap((file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []));
   const texts = [...packages].sort().map((folder) => {
     const licence = readdirSync(join(root, folder)).find((name) => /^licen[cs]e/i.test(name));
-    if (licence === undefined) throw new Error(`${folder} has no licence file, and its code is part of a bundle`);
-    return `${folder.replace(/^.*node_modules\//, "")}\n\n${readFileSync(join(root, folder, licence), "utf8").trim()}\n`;
+    const { name, version, license } = JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8"));
+    // Some packages of the AWS SDK only name this licence. Its text is the same for all, and is Quire's own LICENSE.
+    if (licence === undefined && license !== "Apache-2.0") throw new Error(`${folder} has no licence file, and its code is part of a bundle`);
+    return `${name} ${version}\n\n${licence === undefined ? license : readFileSync(join(root, folder, licence), "utf8").trim()}\n`;
   });
   return texts.join(`\n${"-".repeat(80)}\n\n`);
 }

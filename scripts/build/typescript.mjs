@@ -1,7 +1,7 @@
 // The three runs of tsc. They are separate because the JavaScript takes the least time, and most commands need no type check.
-import { rmSync } from "node:fs";
-import { join } from "node:path";
-import { root, startTool } from "../lib/project.mjs";
+import { readFileSync, rmSync } from "node:fs";
+import { join, posix } from "node:path";
+import { readManifest, root, startTool } from "../lib/project.mjs";
 import { filesIn, write } from "./files.mjs";
 
 export const SOURCE_FOLDERS = ["src", "test", "scripts", "examples"];
@@ -34,9 +34,26 @@ export async function writeJavaScript(modules, isUnchanged) {
  * @param {readonly string[]} sources
  */
 export async function writeDeclarations(sources) {
-  const modules = sources.filter((file) => isForNode(file) && !file.startsWith("src/console/web/"));
+  // tsc adds the modules that these import.
+  const modules = sources.filter((file) => isForNode(file) && /^src\/(base|client|frameworks|outbox|testing|wire)\//.test(file));
   await emit("declarations", modules, { declaration: true, emitDeclarationOnly: true, stripInternal: true });
+  // With this line, TypeScript would refuse a client of `quiremq/testing` where a service expects one of `quiremq-client`.
+  for (const file of publicDeclarations(readManifest().exports)) write(file, readFileSync(join(root, file), "utf8").replace(/^ *#private;\r?\n/gm, ""));
   return modules.map((source) => outputOf(source, ".d.ts"));
+}
+
+/**
+ * Returns the declarations of the entry points, and all that they import.
+ *
+ * @param {Record<string, { types?: string }>} exports
+ */
+export function publicDeclarations(exports) {
+  const files = new Set(Object.values(exports).flatMap(({ types }) => (types === undefined ? [] : [posix.normalize(types)])));
+  for (const file of files) {
+    const imports = readFileSync(join(root, file), "utf8").matchAll(/(?:from |import[ (])"(\.[^"]+)\.js"/g);
+    for (const [, stem] of imports) files.add(posix.join(posix.dirname(file), `${stem}.d.ts`));
+  }
+  return files;
 }
 
 export async function checkTypes() {

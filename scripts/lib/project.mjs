@@ -7,6 +7,8 @@ import { fileURLToPath } from "node:url";
 
 export const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
+export const readManifest = () => JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+
 const IS_WINDOWS = process.platform === "win32";
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
 

@@ -3,6 +3,7 @@
  *
  * A `QuireError` is an answer to the user. A broken invariant is an `InvariantError`, which stops the broker.
  */
+import { shareInstances } from "./share-instances.js";
 import { abridged } from "./shown.js";
 
 /** Status codes of gRPC by name (grpc/grpc, doc/statuscodes.md). */
@@ -234,6 +235,8 @@ export class QuireError extends Error {
     return REASONS[this.reason].retry;
   }
 }
+
+shareInstances(QuireError, "QuireError");
 
 /** Returns a `QuireError` unchanged. Wraps any other thrown value in a `QuireError` with the reason INTERNAL. */
 export function toQuireError(thrown: unknown): QuireError {

@@ -9,7 +9,7 @@ import { type BuildOptions, build } from "esbuild";
 import { temporaryFolder } from "../support/direct-files.js";
 import { startFakeCluster } from "../support/fake-broker.js";
 
-const CLIENT = fileURLToPath(new URL("../../src/client/index.js", import.meta.url));
+const CLIENT = fileURLToPath(new URL("../../package/client.js", import.meta.url));
 
 /** Prints the consumed value, and warnings of the client, for example about the thread for group members. */
 const PROGRAM = `
@@ -18,8 +18,7 @@ const brokers = process.argv.slice(2);
 const print = (_, message) => console.log(message);
 const logger = { debug() {}, info() {}, warn: print, error: print, child: () => logger };
 async function main() {
-  await connect({ brokers, compression: "lz4" }).catch(({ reason }) => console.log(reason));
-  const quire = await connect({ brokers, logger });
+  const quire = await connect({ brokers, logger, compression: "lz4" });
   await quire.topic("t").send("consumed");
   for await (const { value } of quire.topic("t").consumeEach("g")) { console.log(value); break; }
   await quire.close();
@@ -49,7 +48,7 @@ for (const [extension, options] of Object.entries(FORMATS)) {
       [],
     );
     const { stdout, stderr } = await promisify(execFile)(process.execPath, [outfile, ...cluster.addresses], { cwd: folder, timeout: 60_000 });
-    assert.deepEqual([stdout, stderr], ["UNSUPPORTED\nconsumed\n", ""]);
+    assert.deepEqual([stdout, stderr], ["consumed\n", ""]);
   });
 }
 
@@ -61,7 +60,7 @@ test("modules that NODE_OPTIONS preloads are not loaded in the thread for group 
   const preloaded = join(folder, "preloaded.cjs");
   await writeFile(preloaded, "console.log(require('node:worker_threads').isMainThread);");
   const program = join(folder, "program.mjs");
-  await writeFile(program, PROGRAM.replace(/await connect.*lz4.*/, ""));
+  await writeFile(program, PROGRAM);
   const env = { ...process.env, NODE_OPTIONS: `--require ${preloaded}` };
   const { stdout } = await promisify(execFile)(process.execPath, [program, ...cluster.addresses], { env, timeout: 60_000 });
   assert.equal(stdout, "true\nconsumed\n");

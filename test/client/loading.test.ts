@@ -64,8 +64,8 @@ test("connect uses the options as they were at its call", async (context) => {
   await assert.doesNotReject(connecting.then((quire) => quire.close()));
 });
 
-test("with source maps, a stack trace names the TypeScript files of the client", async () => {
-  const program = 'require("quiremq").connect({ unknown: true }).catch((error) => console.log(error.stack))';
+test("with source maps, a stack trace in a clone names the TypeScript files of the client", async () => {
+  const program = 'require("./dist/src/client/index.js").connect({ unknown: true }).catch((error) => console.log(error.stack))';
   const { stdout } = await promisify(execFile)(process.execPath, ["--enable-source-maps", "--eval", program]);
   assert.match(stdout, /src.client.options.connect-options\.ts:\d+/);
 });

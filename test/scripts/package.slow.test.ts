@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { posix } from "node:path";
 import { test } from "node:test";
+import { pathToFileURL } from "node:url";
 import { entryPoints, manifest, packedFiles } from "../support/packed-files.js";
 
 const packed = packedFiles();
@@ -12,28 +15,47 @@ function missingTargets(file: string, pattern: RegExp): string[] {
   return targets.filter((target) => !packed.has(target) && ![...packed].some((path) => path.startsWith(`${target}/`))).map((target) => `${file}: ${target}`);
 }
 
-test("the links and source maps in the package lead to files of the package", () => {
-  const links = [...packed].filter((file) => file.endsWith(".md")).flatMap((file) => missingTargets(file, /\]\((?!https?:)([^)#]+)/g));
-  const sources = [...packed].filter((file) => file.endsWith(".js.map")).flatMap((file) => missingTargets(file, /"sources":\["([^"]+)"/g));
-  assert.deepEqual([...links, ...sources], []);
+const modules = [...packed].filter((file) => /^dist\/.*\.c?js$/.test(file) && !file.includes("/assets/"));
+
+test("the links in the package lead to files of the package, or to the sources", () => {
+  const links = [...packed].filter((file) => file.endsWith(".md")).flatMap((file) => missingTargets(file, /\]\((?!https?:|[./]*src\/)([^)#]+)/g));
+  assert.deepEqual(links, []);
 });
 
-test("the package contains every module that one of its modules imports", () => {
-  const modules = [...packed].filter((file) => /^dist\/.*\.c?js$/.test(file) && !file.includes("/assets/"));
-  assert.ok(modules.includes("dist/src/cli/quire.js"));
+test("the package contains every file that one of its modules imports or reads", () => {
   assert.deepEqual(
-    modules.flatMap((file) => missingTargets(file, /(?:from |import |import\(|require\(|new URL\()"(\.\.?\/[^"]+\.c?js)"/g)),
+    modules.flatMap((file) => missingTargets(file, /(?:from |import |import\(|require\(|new URL\()"(\.\.?\/[^"]+)"/g)),
     [],
   );
 });
 
-test("the package contains exactly the Kafka codecs that its modules import", () => {
-  const isCodec = (file: string): boolean => /^dist\/src\/protocols\/kafka\/.*\/generated\/.*\.js$/.test(file);
-  const modules = [...packed].filter((file) => /^src\/.*\.ts$/.test(file));
-  const imported = modules.flatMap((file) =>
-    [...readFileSync(file, "utf8").matchAll(/from "(\.[^"]+)"/g)].map(([, path = ""]) => posix.join("dist", posix.dirname(file), path)),
+test("the package contains the client and the broker once", () => {
+  for (const definition of ["function connectWith(", "function startBroker("]) {
+    assert.equal(modules.filter((file) => readFileSync(file, "utf8").includes(definition)).length, 1, definition);
+  }
+});
+
+test("every chunk of the package loads", () => {
+  const chunks = modules.filter((file) => /-[A-Z0-9]{8}\.c?js$/.test(file));
+  assert.ok(chunks.length > 0);
+  execFileSync(process.execPath, ["--input-type=module", "--eval", 'for (const file of process.argv.slice(1)) await import("./" + file);', ...chunks]);
+});
+
+test("the entry points export the same names as their sources, to import and to require", async () => {
+  for (const { path, types } of entryPoints) {
+    const name = posix.join("quiremq", path);
+    const [source, imported] = [await import(pathToFileURL(types.replace(/d\.ts$/, "js")).href), await import(name)];
+    assert.deepEqual(Object.keys(imported), Object.keys(source));
+    for (const key of Object.keys(source)) assert.equal(createRequire(import.meta.url)(name)[key], imported[key] ?? "missing", key);
+  }
+});
+
+test("no module exports a variable, because other chunks would keep its first value", () => {
+  const sources = readdirSync("src", { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".ts") && !file.startsWith("console/web"));
+  assert.deepEqual(
+    sources.filter((file) => /^export (let|var) /m.test(readFileSync(`src/${file}`, "utf8"))),
+    [],
   );
-  assert.deepEqual(new Set([...packed].filter(isCodec)), new Set(imported.filter(isCodec)));
 });
 
 test("the package contains the files that its package.json names, and no tests", () => {

@@ -59,5 +59,5 @@ export function profileText({ brokers }: ClusterPlan): string {
   return stringify({ brokers: addresses, tls: true, caFile: "ca.crt", certFile: "user.crt", keyFile: "user.key" });
 }
 
-/** This file is dist/src/cli/init/file-texts.js in the package. */
+/** This file is dist/src/cli/init/file-texts.js after the build. */
 export const unitText = (): string => readFileSync(new URL("../../../../deploy/quire.service", import.meta.url), "utf8");

@@ -1,3 +1,4 @@
+import { shareInstances } from "../../base/share-instances.js";
 import type { ReceivedRecord } from "../read/received-record.js";
 import type { Transaction } from "../transaction/transaction.js";
 
@@ -48,6 +49,8 @@ export class HandlerFailure extends Error {
     this.attempts = attempts;
   }
 }
+
+shareInstances(HandlerFailure, "HandlerFailure");
 
 /** @internal */
 export const isThenable = (value: unknown): value is PromiseLike<unknown> =>

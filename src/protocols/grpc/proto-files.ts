@@ -3,7 +3,7 @@ import { ProtoReader } from "../../wire/protobuf/proto-reader.js";
 import { bytesField } from "../../wire/protobuf/tags.js";
 
 /** The `.proto` files of the public services and their imports, as `google.protobuf.FileDescriptorSet`s, which `buf` creates when the package is built. */
-const DESCRIPTOR_SETS = ["./protocol.binpb", "./health.binpb"] as const;
+const DESCRIPTOR_SETS = [new URL("./protocol.binpb", import.meta.url), new URL("./health.binpb", import.meta.url)];
 const FileDescriptorSet = { file: bytesField(1) } as const;
 const FileDescriptorProto = { name: bytesField(1), package: bytesField(2), dependency: bytesField(3) } as const;
 /** The fields of a file that contain its messages, enums and services. Each of these has its name in field 1. */
@@ -25,7 +25,7 @@ export class ProtoFiles {
 
   constructor() {
     for (const set of DESCRIPTOR_SETS) {
-      for (const file of fieldsOf(readFileSync(new URL(set, import.meta.url)), FileDescriptorSet.file).map(fileOf)) {
+      for (const file of fieldsOf(readFileSync(set), FileDescriptorSet.file).map(fileOf)) {
         this.#byName.set(file.name, file);
         for (const symbol of file.symbols) this.#bySymbol.set(symbol, file);
       }

@@ -23,7 +23,7 @@ test("the image runs a broker as its first process, not as root, with the option
   await untilHealthy(first);
   assert.match((await first.exec(["cat", "/proc/1/status"])).stdout, /^Uid:\t9701\t9701\t[\s\S]*^CapEff:\t0+$/m);
   const options = /exec (node --.*) "/.exec(readFileSync("deploy/quire.service", "utf8"))?.[1];
-  assert.equal((await first.exec(["cat", "/proc/1/cmdline"])).stdout.replaceAll("\0", " "), `${options} /opt/quire/dist/src/cli/quire.js server `);
+  assert.equal((await first.exec(["cat", "/proc/1/cmdline"])).stdout.replaceAll("\0", " "), `${options} /opt/quire/dist/package/quire.js server `);
   assert.match((await first.exec(["cat", "/proc/1/environ"])).stdout, /UV_THREADPOOL_SIZE=16/);
   const sent = await first.exec(["sh", "-c", "quire topic create orders --replicas 1 && quire produce orders --compression lz4"], "kept\n");
   assert.equal(sent.code, 0, sent.output);

@@ -11,3 +11,5 @@ test("with real timers", () => {
   jest.useRealTimers();
   return scenario({ startTestCluster, QuireError });
 });
+
+test("with the errors of the client's package", () => scenario({ startTestCluster, QuireError: require("quiremq-client").QuireError }));

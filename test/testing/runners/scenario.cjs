@@ -4,6 +4,7 @@ const assert = require("node:assert/strict");
 module.exports = async function scenario({ startTestCluster, QuireError }) {
   const cluster = await startTestCluster();
   try {
+    await cluster.connect({ compression: "zstd" });
     const quire = await cluster.connect({ compression: "gzip" });
     const orders = quire.topic("orders");
     await assert.rejects(orders.describe(), QuireError);

@@ -1,0 +1,70 @@
+// `npm run release`: makes and checks the files of a release. scripts/release/README.md has the steps before and after it.
+import { createHash } from "node:crypto";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { readCommandLine } from "./lib/command-line.mjs";
+import { readManifest, root, run } from "./lib/project.mjs";
+import { checkInstalled, installInto } from "./release/installations.mjs";
+import { packClient, packQuire } from "./release/pack.mjs";
+import { findHelm, findNode, outputOf, refuse } from "./release/tools.mjs";
+
+const NODE_MAJORS = [20, 22, 24];
+const OUTPUT = join(root, "dist", "release");
+const USAGE = `npm run release -- [--node PROGRAM]...
+
+Makes both npm packages, the Helm chart and the Debian package in dist/release, and checks them on Node ${NODE_MAJORS.join(", ")}. Publishes nothing.
+
+  --node PROGRAM  an installed release of Node; micromamba downloads the others`;
+
+const { values } = readCommandLine(USAGE, { options: { node: { type: "string", multiple: true, default: [] } } });
+for (const node of values.node) if (outputOf(node, "--version") === undefined) refuse(`--node ${node} does not run; pass the path of a program node`);
+const changes = outputOf("git", "-C", root, "status", "--short");
+if (changes !== "") refuse(`a release is made from a commit; ${changes === undefined ? "run this in a clone" : `commit or remove these changes:\n${changes}`}`);
+if (outputOf("dpkg-deb", "--version") === undefined) refuse("dpkg-deb is missing; make the release on Debian or Ubuntu");
+const commit = outputOf("git", "-C", root, "rev-parse", "HEAD");
+const nodes = NODE_MAJORS.map((major) => findNode(major, values.node));
+const helm = findHelm();
+const { version } = readManifest();
+
+// The files reach their folder only after all checks.
+rmSync(OUTPUT, { recursive: true, force: true });
+const work = mkdtempSync(join(tmpdir(), "quire-release-"));
+process.on("exit", () => rmSync(work, { recursive: true, force: true }));
+const made = join(work, "made");
+mkdirSync(made);
+
+console.log("== the npm packages");
+await import("./build.mjs");
+run(process.execPath, ["dist/test/deploy/versions.test.js"], { quiet: true });
+const tarballs = { quire: packQuire(made), client: await packClient(made) };
+const client = installInto(join(work, "client"), [tarballs.client]);
+const both = installInto(join(work, "both"), [tarballs.client, tarballs.quire]);
+
+console.log("== the Helm chart");
+run(helm, ["package", "deploy/helm/quire", "--destination", made], { quiet: true });
+run(helm, ["lint", "--strict", join(made, `quire-${version}.tgz`), "--kube-version=1.28.0", "--set=image.repository=quire"], { quiet: true });
+
+console.log("== the Debian package");
+run(process.execPath, ["scripts/deb.mjs", tarballs.quire, made], { quiet: true });
+const deb = readdirSync(made).find((name) => name.endsWith(".deb"));
+run("dpkg-deb", ["--extract", join(made, deb), join(work, "debian")]);
+
+console.log("== an installation from git, which must equal the tarball");
+const fromGit = installInto(join(work, "git"), [`git+${pathToFileURL(root)}#${commit}`]);
+run("diff", ["--recursive", "--brief", "--exclude=node_modules", ...[both, fromGit].map((project) => join(project, "node_modules", "quiremq"))]);
+
+for (const node of nodes) {
+  console.log(`== Node ${outputOf(node, "--version")}`);
+  checkInstalled(node, { client, both, programs: [join(work, "debian/usr/bin/quire")] });
+}
+
+const checksumOf = (/** @type {string} */ name) =>
+  createHash("sha256")
+    .update(readFileSync(join(made, name)))
+    .digest("hex");
+const checksums = readdirSync(made).map((name) => `${checksumOf(name)}  ${name}\n`);
+cpSync(made, OUTPUT, { recursive: true });
+writeFileSync(join(OUTPUT, "SHA256SUMS"), checksums.join(""));
+console.log(`\n${checksums.join("")}\nQuire ${version} of commit ${commit} is in ${OUTPUT}. Nothing is published.`);
