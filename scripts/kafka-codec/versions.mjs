@@ -56,6 +56,13 @@ export const API_VERSIONS = {
   DescribeCluster: [0, 2],
   ConsumerGroupHeartbeat: [0, 1],
   ConsumerGroupDescribe: [0, 1],
+  ShareGroupHeartbeat: [1, 1],
+  ShareGroupDescribe: [1, 1],
+  ShareFetch: [1, 2],
+  ShareAcknowledge: [1, 2],
+  DescribeShareGroupOffsets: [0, 1],
+  AlterShareGroupOffsets: [0, 0],
+  DeleteShareGroupOffsets: [0, 0],
 };
 
 /** The broker's side of these APIs is written by hand. The generated one is only for tests, which compare the two. */

@@ -97,6 +97,9 @@ export const MQTT_LEVEL = 9;
 /** What RocketMQ clients need: half messages, deadlines of single jobs, and access keys. */
 export const ROCKETMQ_LEVEL = 9;
 
+/** The settings of Kafka's share groups, and queue groups that begin at given offsets. */
+export const SHARE_GROUPS_LEVEL = 9;
+
 /** Kept results, modes of job ids, retries of single jobs, limits for tenants, flows, and schedules that do not overlap. */
 export const JOB_FEATURES_LEVEL = 9;
 

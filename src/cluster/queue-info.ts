@@ -4,6 +4,7 @@ import type { ServedQueue } from "../base/amqp/topology.js";
 import type { QueueSettings } from "../base/queues/queue-settings.js";
 import type { Recurrence } from "../base/queues/recurrence.js";
 import type { MissedOccurrences, ScheduleOverlap } from "../base/queues/schedule-rules.js";
+import type { ShareSettings, ShareSettingsChange } from "../base/queues/share-settings.js";
 
 export interface QueueGroupInfo {
   /** Groups and schedules share one counter for ids. No id is used twice. */
@@ -12,6 +13,8 @@ export interface QueueGroupInfo {
   readonly name: string;
   /** The group begins at the end of the partitions below this number, and at the start of the others. */
   readonly latestPartitions: number;
+  /** By partition. The group skips the records before these offsets. From feature level 9 on. */
+  readonly startOffsets?: readonly number[];
   readonly settings: QueueSettings;
   /** The number of changes of the filter. Absent means 0. From feature level 9 on. */
   readonly filterVersion?: number;
@@ -54,6 +57,10 @@ export interface QueuesView {
   /** Returns the groups of a topic, sorted by id. */
   groupsOf(topic: string): readonly QueueGroupInfo[];
   schedulesOf(topic: string): readonly ScheduleInfo[];
+  /** Returns the settings that were chosen for a share group. */
+  shareSettings(name: string): Partial<ShareSettings>;
+  /** Returns the names that have such settings. */
+  configuredShareGroups(): readonly string[];
   /** Whether the group or schedule was deleted. False for an id that newer metadata may contain. */
   isDeleted(id: number): boolean;
   /** Returns the groups and schedules that were created, changed or deleted after a version. Undefined if they are too many, or a snapshot has brought them. */
@@ -69,7 +76,18 @@ export interface ConfigureQueue {
   /** Settings that are left out keep their values. */
   readonly settings: Partial<QueueSettings>;
   /** Replaces defaults if the command creates the group. From feature level 9 on. */
-  readonly defaults?: Partial<Pick<QueueSettings, "abandonAfterMs" | "failuresMax" | "retryDelayMsMax" | "deadLetterTopic" | "filter">>;
+  readonly defaults?: Partial<Pick<QueueSettings, "abandonAfterMs" | "failuresMax" | "retryDelayMsMin" | "retryDelayMsMax" | "deadLetterTopic" | "filter">>;
+  /** For a group that the command creates at `earliest`, or restarts. From feature level 9 on, like `restarts`. */
+  readonly startOffsets?: readonly number[];
+  /** Replaces an existing group by a new one with the same settings. */
+  readonly restarts?: boolean;
+}
+
+/** From feature level 9 on. Its result has the id 0. An empty change is not written, and only returns the controller's version. */
+export interface ConfigureShareGroup {
+  readonly kind: "configure-share-group";
+  readonly name: string;
+  readonly change: ShareSettingsChange;
 }
 
 export interface DeleteQueue {
@@ -91,7 +109,7 @@ export interface DeleteSchedule {
   readonly name: string;
 }
 
-export type QueueCommand = ConfigureQueue | DeleteQueue | SetSchedule | DeleteSchedule;
+export type QueueCommand = ConfigureQueue | ConfigureShareGroup | DeleteQueue | SetSchedule | DeleteSchedule;
 
 /** The id of the group or schedule that a command is about, and the `QueuesView.version` that shows its result. */
 export interface QueueChange {

@@ -16,7 +16,8 @@ const SHORT_TESTS = `
   TestIssueProduceSyncManualPartitionNegativeDoesNotPanic TestIssue831 TestClient_ProduceLargeMessages`;
 
 const LEFT_OUT = {
-  "TestShareGroup, TestShareGroupETL, TestShareGroupAckOnClose, TestShareGroupOffsetsAdmin, TestConsumeRegexShareSkipsInternal": "share groups are not served",
+  "TestShareGroup, TestShareGroupETL, TestShareGroupAckOnClose, TestShareGroupOffsetsAdmin, TestConsumeRegexShareSkipsInternal":
+    "the suite share checks share groups with the Java client",
   "TestConsumeRegex, Test848RegexBrokerResolves": "they expect the topic __consumer_offsets",
   TestIssueProduceBrokerTooOldFailsRecords: "it skips itself, because Produce 2 is advertised",
   TestOAuthAuth: "it sends an unsigned token without TLS",

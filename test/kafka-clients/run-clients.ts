@@ -7,6 +7,7 @@ await runSuites("Kafka", import.meta.url, {
   "java-4.4": [CLIENTS["java-4.4"], "java"],
   streams: [CLIENTS["java-4.4"], "streams"],
   admin: [CLIENTS["java-4.4"], "admin"],
+  share: [CLIENTS["java-4.4"], "share"],
   connect: [CLIENTS["java-3.9"], "connect"],
   mirror: [CLIENTS["java-4.4"], "mirror"],
   python: [CLIENTS.python, "python"],

@@ -16,6 +16,8 @@ const JOBS_PER_ROUND = 10_000;
 /** The minimum cost of a lease in a round of an AMQP queue. */
 const JOBS_PER_TURN = 20;
 
+const hasJobs = ({ available, partition }: Dispatcher, among: Taker["partitions"]): boolean => available > 0 && (among?.has(partition.partition) ?? true);
+
 /** One queue group on this broker: matches the jobs of the partitions that the broker leads with the workers that are connected to it. */
 export class LocalQueue implements DispatcherOwner {
   info: QueueGroupInfo;
@@ -63,9 +65,7 @@ export class LocalQueue implements DispatcherOwner {
 
   /** The highest priority of each partition that can hand out jobs now. */
   get priorities(): PrioritySet {
-    let priorities = 0;
-    for (const dispatcher of this.#ready) if (dispatcher.available > 0) priorities |= 1 << highestOf(dispatcher.priorities);
-    return priorities;
+    return this.#prioritiesIn(undefined);
   }
 
   update(info: QueueGroupInfo): void {
@@ -265,9 +265,9 @@ export class LocalQueue implements DispatcherOwner {
     let count = 0;
     let bytes = 0;
     while (count < countMax && bytes < LeaseDraft.BYTES_MAX) {
-      const { priorities } = this;
+      const priorities = this.#prioritiesIn(taker.partitions);
       const priority = this.#share.choose(priorities);
-      const dispatcher = this.#nextWith(priority);
+      const dispatcher = this.#nextWith(priority, taker.partitions);
       if (dispatcher === undefined) break;
       const draft = drafts.get(dispatcher) ?? new LeaseDraft();
       drafts.set(dispatcher, draft);
@@ -286,11 +286,17 @@ export class LocalQueue implements DispatcherOwner {
     return count;
   }
 
+  #prioritiesIn(partitions: Taker["partitions"]): PrioritySet {
+    let priorities = 0;
+    for (const dispatcher of this.#ready) if (hasJobs(dispatcher, partitions)) priorities |= 1 << highestOf(dispatcher.priorities);
+    return priorities;
+  }
+
   /** Returns the next partition in turn whose highest priority is this one. */
-  #nextWith(priority: number): Dispatcher | undefined {
+  #nextWith(priority: number, partitions: Taker["partitions"]): Dispatcher | undefined {
     for (const dispatcher of this.#ready) {
       if (dispatcher.backlog === 0) this.#ready.delete(dispatcher);
-      else if (dispatcher.available > 0 && highestOf(dispatcher.priorities) === priority) return dispatcher;
+      else if (hasJobs(dispatcher, partitions) && highestOf(dispatcher.priorities) === priority) return dispatcher;
     }
     return undefined;
   }

@@ -19,6 +19,8 @@ export async function answerRequest(dispatcher: Dispatcher, request: PartitionRe
     case "begin":
       if (dispatcher.state.filterVersion < (request.filterVersion ?? 0)) throw formerFilter(dispatcher);
       return null;
+    case "position":
+      return positionOf(dispatcher);
     case "settle":
       return await new Promise((resolve, reject) => {
         dispatcher.leases.settle(request, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome)), true);
@@ -41,8 +43,6 @@ export async function answerRequest(dispatcher: Dispatcher, request: PartitionRe
       return await rescheduleJob(dispatcher, request);
     case "drain":
       return (await dispatcher.partition.writer.write({ kind: "drain", group: request.group })).count;
-    case "position":
-      return Math.min(dispatcher.state.nextUnfinished(0), dispatcher.partition.replica.highWatermark);
     case "resolve":
       return await resolve(dispatcher, request);
     case "join":
@@ -61,6 +61,14 @@ const formerFilter = ({ group, partition: { topic, partition } }: Dispatcher): Q
     details: { topic, partition, group: group.info.name },
     retryAfterMs: 20,
   });
+
+function positionOf({ state, partition: { replica, term } }: Dispatcher): PartitionAnswer<"position"> {
+  const end = replica.highWatermark;
+  const offset = Math.min(state.nextUnfinished(0), end);
+  const count = state.countUnfinished(offset, end);
+  const { logStartOffset } = replica;
+  return { offset, count, isContiguous: count === end - offset && offset >= logStartOffset, logStartOffset, term };
+}
 
 async function cancel({ partition, state, group }: Dispatcher, request: PartitionRequest<"cancel">): Promise<PartitionAnswer<"cancel">> {
   const offset = request.offset ?? currentJob(partition, state, request.jobId ?? "");

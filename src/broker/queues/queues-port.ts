@@ -67,6 +67,8 @@ export interface Taker {
   readonly description: string;
   readonly leaseMs: number;
   readonly receipts?: ReceiptTerms | undefined;
+  /** The only partitions whose jobs the worker accepts. Not for a worker with a stream. */
+  readonly partitions?: ReadonlySet<number> | undefined;
   /** The number of jobs that the worker accepts now. */
   readonly room: number;
   /** Sets room aside for jobs that will be delivered. Negative numbers give it back. */
@@ -235,6 +237,14 @@ export interface AmqpRequests {
 export interface PartitionRequests extends AmqpRequests, LookupRequests {
   /** With `filterVersion`, the request fails with NOT_READY until the partition has that version of the filter or a later one. */
   begin(request: { readonly filterVersion?: number }): null;
+  /** Returns the first unfinished offset and the number of unfinished jobs. `isContiguous`: they are all records from there on. From feature level 9 on. */
+  position(request: object): {
+    readonly offset: number;
+    readonly count: number;
+    readonly isContiguous: boolean;
+    readonly logStartOffset: number;
+    readonly term: number;
+  };
   settle(request: Omit<Settlement, "partition">): Verdict;
   /** Returns the offsets that the worker no longer has. */
   receipt(request: Receipt): readonly number[];
@@ -243,8 +253,6 @@ export interface PartitionRequests extends AmqpRequests, LookupRequests {
   /** Answers whether the job was waiting. */
   reschedule(request: { readonly offset?: number; readonly jobId?: string; readonly delayMs: number; readonly deliverAtMs: number }): boolean;
   drain(request: object): number;
-  /** Returns the first unfinished offset, at most the high watermark. From feature level 9 on. */
-  position(request: object): number;
   /** Retries or discards the given dead letters, or the first `queueLimits.jobsAtOnce` ones from the offset `from` on. */
   resolve(request: { readonly action: "retry" | "discard"; readonly offsets?: readonly number[]; readonly from?: number }): {
     readonly count: number;

@@ -6,10 +6,12 @@ export interface TakeTerms {
   readonly countMax: number;
   readonly leaseMs: number;
   readonly receipts?: ReceiptTerms | undefined;
+  /** Default: all that the broker leads. */
+  readonly partitions?: readonly number[];
 }
 
 /** Leases what is available now to a worker that has no stream. The jobs of each call end independently of others. */
-export function takeJobs(queue: LocalQueue, { countMax, leaseMs, receipts }: TakeTerms, random: Random): Promise<LeaseDelivery[]> {
+export function takeJobs(queue: LocalQueue, { countMax, leaseMs, receipts, partitions }: TakeTerms, random: Random): Promise<LeaseDelivery[]> {
   return new Promise((resolve) => {
     if (receipts !== undefined && [...queue.dispatchers.values()].some(({ filter }) => filter.version !== receipts.filterVersion)) return resolve([]);
     const leases: LeaseDelivery[] = [];
@@ -20,6 +22,7 @@ export function takeJobs(queue: LocalQueue, { countMax, leaseMs, receipts }: Tak
     };
     const taker: Taker = {
       receipts,
+      partitions: partitions && new Set(partitions),
       workerId: receipts?.worker ?? `take-${random.uuid().slice(0, 18)}`,
       description: "",
       leaseMs,

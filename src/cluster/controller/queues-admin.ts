@@ -17,7 +17,7 @@ export const queuesAdmin = (leader: MetadataLeader, { machine, logger }: Pick<Co
     const id = unchangedId(command, sections);
     if (id !== undefined) return { id, version: sections.queues.version };
     const change = await leader.propose(command);
-    const { topic, name } = command.kind === "set-schedule" ? command.schedule : command;
+    const { topic, name }: { topic?: string; name: string } = command.kind === "set-schedule" ? command.schedule : command;
     logger.info({ topic, name, ...(command.kind === "configure-queue" && command.settings) }, MESSAGES[command.kind]);
     return change;
   },
@@ -29,6 +29,7 @@ export const queuesAdmin = (leader: MetadataLeader, { machine, logger }: Pick<Co
 
 const MESSAGES: Record<QueueCommand["kind"], string> = {
   "configure-queue": "queue group configured",
+  "configure-share-group": "share group configured",
   "delete-queue": "queue group deleted",
   "set-schedule": "schedule set",
   "delete-schedule": "schedule deleted",
@@ -41,6 +42,7 @@ function unchangedId(command: QueueCommand, sections: MetadataSections): number 
     const group = queues.configured(command, sections);
     return group === queues.group(group.id) ? group.id : undefined;
   }
+  if (command.kind === "configure-share-group") return Object.keys(command.change).length === 0 ? 0 : undefined;
   if (command.kind !== "set-schedule") return undefined;
   const schedule = queues.scheduled(command, sections);
   return queues.schedulesOf(schedule.topic).includes(schedule) ? schedule.id : undefined;

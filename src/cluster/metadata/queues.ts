@@ -6,12 +6,24 @@ import { describeFilter, type Filter, isSameFilter, normalFilter } from "../../b
 import { queueLimits } from "../../base/limits.js";
 import { checkTopicNameAtLevel } from "../../base/names.js";
 import { checkQueueSettings, defaultQueueSettings, hasTenantLimits, type QueueSettings } from "../../base/queues/queue-settings.js";
+import { SHARE_DEFAULTS, type ShareSettings } from "../../base/queues/share-settings.js";
 import { queueNotFound, topicNotFound } from "../../base/refusals.js";
-import type { ConfigureQueue, DeleteQueue, DeleteSchedule, QueueChange, QueueGroupInfo, QueuesView, ScheduleInfo, SetSchedule } from "../queue-info.js";
+import type {
+  ConfigureQueue,
+  ConfigureShareGroup,
+  DeleteQueue,
+  DeleteSchedule,
+  QueueChange,
+  QueueGroupInfo,
+  QueuesView,
+  ScheduleInfo,
+  SetSchedule,
+} from "../queue-info.js";
 import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 import type { MetadataSections } from "./metadata-sections.js";
 
 interface SavedQueues {
+  readonly shareSettings?: [string, Partial<ShareSettings>][];
   readonly queues?: { readonly nextId: number; readonly version: number; readonly groups: QueueGroupInfo[]; readonly schedules: ScheduleInfo[] };
 }
 
@@ -51,14 +63,19 @@ export class Queues implements MetadataSection, QueuesView {
   readonly #schedules = new ByTopic<ScheduleInfo>();
   /** The ids of the groups that serve AMQP queues. They have a limit of their own. */
   readonly #ofAmqp = new Set<number>();
+  readonly #shareSettings = new Map<string, Partial<ShareSettings>>();
   #nextId = 1;
   #version = 0;
   /** Has all changes after the version `since`. */
   #recent = { since: 0, changes: [] as { readonly version: number; readonly id: number; readonly topic: string }[] };
 
   readonly commands = {
-    "configure-queue": (command: ConfigureQueue, { sections }: ApplyContext): Applied<QueueChange> =>
-      this.#store(this.#groups, this.configured(command, sections)),
+    "configure-queue": (command: ConfigureQueue, { sections }: ApplyContext): Applied<QueueChange> => {
+      const [known, group] = [this.#groups.find(command.topic, command.name), this.configured(command, sections)];
+      if (known !== undefined && known.id !== group.id) this.#remove(this.#groups, known.topic, known.name, queueNotFound);
+      return this.#store(this.#groups, group);
+    },
+    "configure-share-group": (command: ConfigureShareGroup): Applied<QueueChange> => this.#configureShareGroup(command),
     "delete-queue": ({ topic, name }: DeleteQueue, { sections }: ApplyContext): Applied<QueueChange> => {
       const group = this.#groups.find(topic, name);
       const ofAmqp = group?.amqp && sections.amqp.deletingGroup(group);
@@ -86,6 +103,14 @@ export class Queues implements MetadataSection, QueuesView {
 
   schedulesOf(topic: string): readonly ScheduleInfo[] {
     return this.#schedules.of(topic);
+  }
+
+  shareSettings(name: string): Partial<ShareSettings> {
+    return this.#shareSettings.get(name) ?? {};
+  }
+
+  configuredShareGroups(): readonly string[] {
+    return [...this.#shareSettings.keys()];
   }
 
   isDeleted(id: number): boolean {
@@ -118,6 +143,19 @@ export class Queues implements MetadataSection, QueuesView {
     this.#remove(this.#groups, topic, name, queueNotFound);
   }
 
+  #configureShareGroup({ name, change }: ConfigureShareGroup): Applied<QueueChange> {
+    const chosen = Object.entries({ ...this.shareSettings(name), ...change }).filter(([, value]) => value !== null);
+    const isNew = chosen.length > 0 && !this.#shareSettings.has(name);
+    if (isNew) checkCount("the cluster", "configurations of share groups", this.#shareSettings.size, queueLimits.groups);
+    if (chosen.length === 0) this.#shareSettings.delete(name);
+    else this.#shareSettings.set(name, Object.fromEntries(chosen));
+    const failuresMax = change.deliveriesMax ?? SHARE_DEFAULTS.deliveriesMax;
+    const groups = change.deliveriesMax === undefined ? [] : [...this.#groups.byId.values()].filter((group) => group.name === name && group.amqp === undefined);
+    for (const group of groups) this.#groups.set({ ...group, settings: { ...group.settings, failuresMax } });
+    this.#nextVersion(groups);
+    return { result: { id: 0, version: this.#version }, change: NO_CHANGE };
+  }
+
   #existing(id: number): QueueGroupInfo {
     const group = this.group(id);
     assert(group !== undefined, "the group of an AMQP queue exists");
@@ -131,7 +169,7 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   /** Returns the group as the command would leave it: the present object if nothing changes. @throws QuireError the refusal of the command */
-  configured({ topic, name, create, settings: given, defaults }: ConfigureQueue, sections: MetadataSections): QueueGroupInfo {
+  configured({ topic, name, create, settings: given, defaults, startOffsets, restarts }: ConfigureQueue, sections: MetadataSections): QueueGroupInfo {
     const partitions = partitionsOf(topic, sections);
     const known = this.#groups.find(topic, name);
     if (known === undefined && create === undefined) throw queueNotFound(topic, name);
@@ -153,13 +191,15 @@ export class Queues implements MetadataSection, QueuesView {
     }
     checkQueueSettings(settings, topic);
     checkTopicNameAtLevel(settings.deadLetterTopic, sections.featureLevel.level);
+    const begun = { id: this.#nextId, topic, name, latestPartitions: create === "latest" ? partitions : 0, settings, ...(startOffsets && { startOffsets }) };
+    if (known !== undefined && restarts === true) return restarted(known, begun);
     if (known !== undefined && hasNewFilter) return { ...known, settings, filterVersion: (known.filterVersion ?? 0) + 1 };
     // The place of the filter among the fields must not count as a change.
     if (known !== undefined) return unlessEqual({ ...known, settings: { ...known.settings, ...settings } }, known);
     if (sections.groups.all.has(name)) throw kindMismatch(name, "is a consumer group, whose members share partitions", "quire group delete");
     checkCount("the cluster", "queue groups", this.#groups.byId.size - this.#ofAmqp.size, queueLimits.groups);
     checkCount(`topic ${topic}`, "queue groups", this.#groups.of(topic).length, queueLimits.groupsPerTopic);
-    return { id: this.#nextId, topic, name, latestPartitions: create === "latest" ? partitions : 0, settings };
+    return begun;
   }
 
   /** Like `configured`, for a schedule. */
@@ -203,19 +243,23 @@ export class Queues implements MetadataSection, QueuesView {
     if (deleted.length > 0) this.#nextVersion(deleted);
   }
 
-  /** Leaves the field out until a group or schedule is created, so that snapshots stay the same below feature level 3. */
+  /** Leaves the field out until the first change, so that snapshots stay the same below feature level 3. */
   save(): SavedQueues {
-    if (this.#nextId === 1) return {};
-    return { queues: { nextId: this.#nextId, version: this.#version, groups: [...this.#groups.byId.values()], schedules: [...this.#schedules.byId.values()] } };
+    if (this.#version === 0) return {};
+    return {
+      queues: { nextId: this.#nextId, version: this.#version, groups: [...this.#groups.byId.values()], schedules: [...this.#schedules.byId.values()] },
+      ...(this.#shareSettings.size > 0 && { shareSettings: [...this.#shareSettings] }),
+    };
   }
 
-  restore({ queues }: SavedQueues): void {
+  restore({ queues, shareSettings = [] }: SavedQueues): void {
     if (queues === undefined) return;
     this.#nextId = queues.nextId;
     this.#version = queues.version;
     this.#recent.since = queues.version;
     for (const group of queues.groups) this.#groups.set(group);
     for (const { id, amqp } of queues.groups) if (amqp !== undefined) this.#ofAmqp.add(id);
+    for (const [name, settings] of shareSettings) this.#shareSettings.set(name, settings);
     for (const schedule of queues.schedules) this.#schedules.set(schedule);
   }
 
@@ -250,6 +294,11 @@ export class Queues implements MetadataSection, QueuesView {
 }
 
 const unlessEqual = <Item>(changed: Item, known: Item): Item => (JSON.stringify(changed) === JSON.stringify(known) ? known : changed);
+
+function restarted(known: QueueGroupInfo, begun: QueueGroupInfo): QueueGroupInfo {
+  if (known.amqp !== undefined) throw kindMismatch(known.name, "serves an AMQP queue", "quire queue delete");
+  return begun;
+}
 
 function partitionsOf(topic: string, sections: MetadataSections): number {
   const partitions = sections.topics.all.get(topic)?.partitions;

@@ -22,3 +22,15 @@ test("a schedule can be set unchanged while the schedules exceed their size limi
   assert.throws(() => set("small", "b"), { reason: "QUOTA_EXCEEDED" });
   assert.throws(() => set("new", "a"), { reason: "QUOTA_EXCEEDED" });
 });
+
+test("a snapshot keeps the settings of a share group that has no queue group yet", () => {
+  const record = { ...founding(1, 2, 3), featureLevel: NEWEST_FEATURE_LEVEL };
+  const [state, restored] = [new MetadataState(record), new MetadataState(record)];
+  state.apply({ kind: "configure-share-group", name: "mailer", change: { start: "earliest", lockMs: 1_000 } });
+  state.apply({ kind: "configure-share-group", name: "mailer", change: { lockMs: null } });
+
+  restored.restore(state.snapshot());
+
+  const { queues } = restored.sections;
+  assert.deepEqual([queues.shareSettings("mailer"), queues.version], [{ start: "earliest" }, 2]);
+});

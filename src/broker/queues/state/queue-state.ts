@@ -351,7 +351,7 @@ export class QueueState implements ModuleState {
     return { ...noResult(), count };
   }
 
-  #begin({ group: id, isOrdered, from }: Extract<QueueStep, { kind: "begin" }>, logStartOffset: number, nextOffset: number): void {
+  #begin({ group: id, isOrdered, from, offset = 0 }: Extract<QueueStep, { kind: "begin" }>, logStartOffset: number, nextOffset: number): void {
     const group = new GroupState(isOrdered, from === "latest" ? nextOffset : logStartOffset);
     if (from === "earliest") {
       // Marked records before the start of the log were carried forward, and the new group gets them too.
@@ -363,6 +363,7 @@ export class QueueState implements ModuleState {
       this.#pieces = withoutRange(this.#pieces, logStartOffset, Number.POSITIVE_INFINITY);
       this.#carriedTo = Math.min(this.#carriedTo, logStartOffset);
     }
+    if (offset > 0) group.omit(0, Math.min(offset, nextOffset));
     omitAborted(group, this.#states?.find(AbortedOffsets), { logStartOffset, nextOffset });
     this.#addGroup(id, group);
     this.idEffects.begin(group);

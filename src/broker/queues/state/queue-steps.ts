@@ -167,7 +167,8 @@ export type QueueStep =
   | AmqpStep
   /** Sets `GroupState.unusedSinceMs` and `unusedUntilMs`. From feature level 9 on. */
   | { readonly kind: "unused"; readonly group: number; readonly sinceMs: number; readonly untilMs: number }
-  | { readonly kind: "begin"; readonly group: number; readonly isOrdered: boolean; readonly from: "earliest" | "latest" }
+  /** With `offset`, a group from `earliest` skips the records before it. That field is from feature level 9 on. */
+  | { readonly kind: "begin"; readonly group: number; readonly isOrdered: boolean; readonly from: "earliest" | "latest"; readonly offset?: number | undefined }
   | { readonly kind: "end"; readonly group: number }
   /** Removes the marks of finished records in a range. With `dueByMs`, also those of records that were due by then and that no group needs. */
   | { readonly kind: "sweep"; readonly from: number; readonly to: number; readonly dueByMs?: number }

@@ -57,7 +57,9 @@ export function toAskQueues(request: PeerRequest, lookup: Lookup): Permission[] 
 function toChange(command: QueueCommand, lookup: Lookup): Permission[] {
   switch (command.kind) {
     case "configure-queue":
-      return toConfigureQueue(command, lookup);
+      return [...toConfigureQueue(command, lookup), ...(command.restarts === true ? [onGroup("delete", command.name)] : [])];
+    case "configure-share-group":
+      return [onGroup("alter", command.name)];
     case "delete-queue":
       return onQueue("delete", { topic: command.topic, group: command.name });
     case "set-schedule":

@@ -55,7 +55,7 @@ export function commitGroupOffsets(cluster: KafkaCluster, groupId: string, offse
   });
 }
 
-function atCoordinator<Result>(cluster: KafkaCluster, key: string, ask: (address: string) => Promise<Result>): Promise<Result> {
+export function atCoordinator<Result>(cluster: KafkaCluster, key: string, ask: (address: string) => Promise<Result>): Promise<Result> {
   return cluster.retrying(async () => {
     // Version 4 has another layout.
     const found = await cluster.askAny((address) => cluster.brokers.send(address, FindCoordinatorClient, { key }, { maxVersion: 3 }));

@@ -10,6 +10,7 @@ import type { DescribedGroup, DescribeGroupsRequest, DescribeGroupsResponse } fr
 import type { ListGroupsRequest, ListGroupsResponse } from "../protocol/generated/list-groups.js";
 import type { KafkaCall } from "../server/api.js";
 import { authorizedOperations } from "../server/authorized-operations.js";
+import { deleteShareGroup, isShareGroup } from "../share-groups/share-admin.js";
 import type { GroupEdge } from "./group-edge.js";
 
 const GROUPS_AT_A_TIME = 256;
@@ -90,6 +91,10 @@ export async function deleteGroups(edge: GroupEdge, request: DeleteGroupsRequest
       { operation: "delete", groupId },
       (errorCode) => ({ groupId, errorCode }),
       async (coordinator) => {
+        if (coordinator.summary(groupId) === undefined && isShareGroup(edge.routing, groupId)) {
+          await deleteShareGroup(edge.routing, groupId, call);
+          return { groupId, errorCode: ErrorCode.NONE };
+        }
         const outcome = await coordinator.deleteGroup(groupId);
         if (outcome?.refusal !== "GROUP_ID_NOT_FOUND") call.auditChange({ group: groupId }, outcome?.refusal ?? "OK");
         return { groupId, errorCode: edge.codeOf(groupId, outcome) };

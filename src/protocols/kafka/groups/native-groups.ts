@@ -87,7 +87,7 @@ export class NativeGroups {
     const requests = this.queuesOf(name, call).flatMap((queue) => forPartitions(routing, queue, { kind: "position" }).filter(isWanted));
     const soon = this.#soon(call);
     const [commits, positions] = await Promise.all([committedOffsets(routing, queries, soon), askPartitions<"position">(routing, requests, soon)]);
-    const outcomes = [...commits.map((commit) => (commit instanceof QuireError ? commit : commit.offset)), ...positions];
+    const outcomes = [...commits, ...positions].map((found) => (found instanceof QuireError ? found : found.offset));
     const lowest = new Map<string, FetchedOffset>();
     for (const [at, { topic, partition }] of [...queries, ...requests].entries()) {
       const outcome = outcomes[at];

@@ -57,7 +57,7 @@ export class KafkaBatches {
   }
 }
 
-const timestampTypeOf = ({ hasOneTimestamp }: RecordsToKafka, hasAppendTimes: boolean): number =>
+export const timestampTypeOf = ({ hasOneTimestamp }: RecordsToKafka, hasAppendTimes: boolean): number =>
   hasAppendTimes && hasOneTimestamp ? KafkaAttribute.logAppendTime : 0;
 
 const nameOf = ({ baseOffset }: Frame): string => `the batch at offset ${baseOffset}`;

@@ -11,6 +11,7 @@ import { auditedConfigs, type ConfigEdit, ConfigOperation, editsAtLevel, replaci
 import { defaultsOf } from "./config-entries.js";
 import type { ConfigRefusalLog } from "./config-refusal-log.js";
 import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
+import { alterGroupConfigs } from "./group-configs.js";
 import { keepingChangeOf } from "./kept-configs.js";
 import { defaultStateFor } from "./topic-configs.js";
 
@@ -44,6 +45,10 @@ async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
       if (isRepeated) refuseRepeated(name);
       if (kindOf(resource) === "broker") {
         await checkBrokerEdits(editsOf(configs), call);
+        return { ...resource, ...SUCCESS };
+      }
+      if (kindOf(resource) === "group") {
+        await alterGroupConfigs(routing, { name, configs, replacesAll: editsOf === replacingEdits, validateOnly }, call);
         return { ...resource, ...SUCCESS };
       }
       await need(call, "alter", "topic", name);

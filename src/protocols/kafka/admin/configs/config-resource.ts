@@ -1,7 +1,7 @@
 import { refuse } from "../refusal.js";
 
 /** The numbers of the protocol. */
-const KINDS: Readonly<Record<number, "topic" | "broker">> = { 2: "topic", 4: "broker" };
+const KINDS: Readonly<Record<number, "topic" | "broker" | "group">> = { 2: "topic", 4: "broker", 32: "group" };
 
 export interface ConfigResource {
   readonly resourceType: number;
@@ -10,5 +10,6 @@ export interface ConfigResource {
 
 export const keyOfResource = ({ resourceType, resourceName }: ConfigResource): string => `${resourceType} ${resourceName}`;
 
-export const kindOf = ({ resourceType }: ConfigResource): "topic" | "broker" =>
-  KINDS[resourceType] ?? refuse("INVALID_REQUEST", `the resource type is ${resourceType}; Quire has configurations only for topics (2) and brokers (4)`);
+export const kindOf = ({ resourceType }: ConfigResource): "topic" | "broker" | "group" =>
+  KINDS[resourceType] ??
+  refuse("INVALID_REQUEST", `the resource type is ${resourceType}; Quire has configurations only for topics (2), brokers (4) and share groups (32)`);

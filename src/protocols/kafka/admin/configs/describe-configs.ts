@@ -6,6 +6,7 @@ import { userTopic } from "../topics/user-topic.js";
 import { brokerEntries } from "./broker-entries.js";
 import { type ConfigEntry, defaultsOf, isDefault, topicEntries } from "./config-entries.js";
 import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
+import { groupEntries } from "./group-configs.js";
 
 export async function describeConfigs(edge: KafkaEdge, request: DescribeConfigsRequest, call: KafkaCall): Promise<DescribeConfigsResponse> {
   // Kafka's tools ask for all topics at once.
@@ -33,6 +34,7 @@ export async function describeConfigs(edge: KafkaEdge, request: DescribeConfigsR
 
 async function entriesOf(edge: KafkaEdge, resource: ConfigResource, call: KafkaCall): Promise<ConfigEntry[]> {
   const { resourceName: name } = resource;
+  if (kindOf(resource) === "group") return await groupEntries(edge.routing, name, call);
   if (kindOf(resource) === "topic") {
     await need(call, "describe", "topic", name);
     return topicEntries(await userTopic(edge.routing, name, call), defaultsOf(edge));

@@ -3,11 +3,11 @@ import { ErrorCode } from "../../protocol/error-codes.js";
 import type { ListConfigResourcesRequest, ListConfigResourcesResponse } from "../../protocol/generated/list-config-resources.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 
-const ResourceType = { topic: 2, broker: 4, clientMetrics: 16 } as const;
+const ResourceType = { topic: 2, broker: 4, clientMetrics: 16, group: 32 } as const;
 
-/** Lists topics and brokers. The lists of all other types are empty. */
+/** Lists topics, brokers, and share groups with configurations. The lists of all other types are empty. */
 export async function listConfigResources(
-  { routing: { view } }: KafkaEdge,
+  { routing: { view, queues } }: KafkaEdge,
   request: ListConfigResourcesRequest,
   call: KafkaCall,
 ): Promise<ListConfigResourcesResponse> {
@@ -16,6 +16,7 @@ export async function listConfigResources(
   const all = [
     ...view.topics().flatMap(({ name }) => (maySee(call, "topic", name) ? { resourceType: ResourceType.topic, resourceName: name } : [])),
     ...view.brokers().map(({ nodeId }) => ({ resourceType: ResourceType.broker, resourceName: String(nodeId) })),
+    ...queues.view.configuredShareGroups().flatMap((name) => (maySee(call, "group", name) ? { resourceType: ResourceType.group, resourceName: name } : [])),
   ];
   return { configResources: all.filter(({ resourceType }) => types.size === 0 || types.has(resourceType)) };
 }
