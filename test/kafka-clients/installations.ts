@@ -41,7 +41,8 @@ export const CLIENTS = {
   "franz-go": goDriver(sourceOf("go"), "franz-go", "github.com/twmb/franz-go/pkg/kgo"),
   sarama: goDriver(sourceOf("go"), "sarama"),
   "old-sarama": goDriver(sourceOf("go-old"), "sarama"),
-  faust: pythonPackages("faust-streaming==0.15.3", "aiokafka==0.15.0"),
+  // Faust cannot import aiokafka 0.15.
+  faust: pythonPackages("faust-streaming==0.15.3", "aiokafka==0.12.0"),
   kafkajs: ownDependency("kafkajs"),
   platformatic: nodePackages("@platformatic/kafka@1.35.0"),
 } as const satisfies Record<string, Installation>;

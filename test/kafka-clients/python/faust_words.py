@@ -7,13 +7,12 @@ app = faust.App(
     "Words",
     broker=[f"kafka://{address}" for address in os.environ["BROKERS"].split(",")],
     topic_partitions=3,
-    web_enabled=False,
 )
 counts = app.Table("counts", default=int)
 output = app.topic("Output", value_serializer="raw")
 
 
-@app.agent(app.topic("Input", value_type=str))
+@app.agent(app.topic("Input", value_type=str, value_serializer="raw"))
 async def count(words):
     async for word in words:
         counts[word] += 1
