@@ -1,19 +1,25 @@
 import type { ConnectOptions } from "./options/connect-options.js";
 import type { Quire } from "./quire.js";
 
+/** Short for `connect({ ...options, brokers })`: `connect("localhost:9701")`. */
+export function connect(brokers: ConnectOptions["brokers"], options?: Omit<ConnectOptions, "brokers">): Promise<Quire>;
 /**
  * Connects to a cluster. Resolves when a broker has sent the cluster metadata. An open client keeps the process alive until it is closed. The first call also
  * loads gRPC and most of the client, so that a program that imports the package and never connects does not pay for them.
  *
  * @throws QuireError INVALID_SETTING if an option is invalid; INVALID_NAME if `producer` is not a valid name; UNSUPPORTED if the compression cannot be loaded;
  * BROKER_UNREACHABLE, or the last error of a broker, if no broker sends the metadata within `connectTimeoutMs`. Without waiting for this limit: TLS_FAILED if TLS
- * fails with every broker; ENCRYPTION_REQUIRED, CREDENTIALS_REQUIRED, CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED
+ * fails with every broker; ENCRYPTION_REQUIRED, CREDENTIALS_REQUIRED, CREDENTIALS_REFUSED, CREDENTIALS_EXPIRED; INVALID_SETTING if every address
+ * is the port of another protocol
  */
-export async function connect(options: ConnectOptions): Promise<Quire> {
-  const given = snapshotOf(options);
+export function connect(options: ConnectOptions): Promise<Quire>;
+export async function connect(first: ConnectOptions | ConnectOptions["brokers"], others?: Omit<ConnectOptions, "brokers">): Promise<Quire> {
+  const given = snapshotOf(isAddresses(first) ? { ...others, brokers: first } : first);
   const client = await import("./client-bundle.js");
   return await client.connect(given);
 }
+
+const isAddresses = (value: unknown): value is ConnectOptions["brokers"] => typeof value === "string" || Array.isArray(value);
 
 /** A program may change its options for the next client while this one loads. Other values than plain objects are left to the checks. */
 function snapshotOf(options: ConnectOptions): ConnectOptions {

@@ -1,8 +1,9 @@
 /** Decides from flags, environment variables and a profile which cluster a command uses, and with which credential. Flags come first, the profile last. */
 import { resolve } from "node:path";
+import { hasAddress, isTlsUrl, splitAddresses } from "../../base/broker-address.js";
 import { QuireError } from "../../base/errors.js";
 import type { ConnectOptions, SecurityOptions } from "../../client/index.js";
-import { type Profile, type ProfileSettings, splitAddresses } from "./profile.js";
+import type { Profile, ProfileSettings } from "./profile.js";
 
 /** The default addresses: those of the brokers that `quire dev` starts. */
 export const DEV_ADDRESSES: readonly string[] = ["127.0.0.1:9701", "127.0.0.1:9702", "127.0.0.1:9703"];
@@ -29,18 +30,19 @@ export interface ChosenCluster extends ProfileSettings {
 }
 
 /** Plain data, which the benchmark can pass to its workers. */
-export type ClusterOptions = Pick<ConnectOptions, "brokers" | "direct" | keyof SecurityOptions>;
+export type ClusterOptions = Pick<ChosenCluster, "brokers"> & Pick<ConnectOptions, "direct" | keyof SecurityOptions>;
 
 /** @throws QuireError INVALID_SETTING for an empty text, which is usually an unset shell variable: the default may be another cluster */
 export const givenBrokers = (flags: ClusterFlags, environment: NodeJS.ProcessEnv): string[] | undefined => {
   const text = flags.brokers ?? environment["QUIRE_BROKERS"];
-  if (text?.trim() === "") refuse(`${flags.brokers === undefined ? "QUIRE_BROKERS" : "--brokers"} is empty; give host:port,… or remove it`);
+  if (text !== undefined && splitAddresses(text).length === 0)
+    refuse(`${flags.brokers === undefined ? "QUIRE_BROKERS" : "--brokers"} is empty; give host:port,… or remove it`);
   return text === undefined ? undefined : splitAddresses(text);
 };
 
 /** Whether a profile is meant for these addresses. One without addresses serves any, but only if the user has named it. */
 export function isProfileFor({ settings, isChosen }: Profile, brokers: readonly string[] | undefined): boolean {
-  return brokers === undefined || (settings?.brokers === undefined ? isChosen : brokers.every((address) => settings.brokers?.includes(address)));
+  return brokers === undefined || (settings?.brokers === undefined ? isChosen : brokers.every((address) => hasAddress(settings.brokers, address)));
 }
 
 export const hasCredential = (settings: ProfileSettings | undefined): boolean => (settings?.token ?? settings?.certFile) !== undefined;
@@ -59,11 +61,12 @@ export function chooseCluster(flags: ClusterFlags, environment: NodeJS.ProcessEn
   const user = variable("QUIRE_USER") ?? stored.user;
   // A broker prefers a token to a certificate, so the stored token would override the identity that the user has asked for.
   const hasOtherIdentity = (password ?? token ?? jwt ?? certFile) !== undefined || user !== stored.user;
-  const impliesTls = (settings: ProfileSettings): true | undefined => (settings.caFile ?? settings.certFile ?? settings.serverName) !== undefined || undefined;
+  const impliesTls = (settings: ProfileSettings): true | undefined =>
+    (settings.caFile ?? settings.certFile ?? settings.serverName ?? settings.brokers?.find(isTlsUrl)) !== undefined || undefined;
   return {
     brokers: brokers ?? stored.brokers ?? DEV_ADDRESSES,
     direct: flags["no-direct"] === undefined ? (booleanOf("QUIRE_DIRECT", environment) ?? stored.direct) : !flags["no-direct"],
-    tls: flags.tls ?? booleanOf("QUIRE_TLS", environment) ?? impliesTls({ caFile, certFile, serverName }) ?? stored.tls ?? impliesTls(stored),
+    tls: flags.tls ?? booleanOf("QUIRE_TLS", environment) ?? impliesTls({ brokers, caFile, certFile, serverName }) ?? stored.tls ?? impliesTls(stored),
     caFile: caFile ?? stored.caFile,
     ...((certFile ?? keyFile) === undefined ? { certFile: stored.certFile, keyFile: stored.keyFile } : { certFile, keyFile }),
     serverName: serverName ?? stored.serverName,
@@ -103,7 +106,7 @@ function settingsFor(profile: Profile, brokers: readonly string[] | undefined): 
   if (isProfileFor(profile, brokers)) return settings;
   if (!isChosen) return {};
   if (!hasCredential(settings)) return settings;
-  const others = brokers?.filter((address) => !settings.brokers?.includes(address)).join(", ");
+  const others = brokers?.filter((address) => !hasAddress(settings.brokers, address)).join(", ");
   return refuse(
     `profile ${name} is for ${settings.brokers?.join(", ")}, so its credential is not sent to ${others}; for another cluster, choose another --profile or unset QUIRE_PROFILE; for the same cluster, add the address to ${path}`,
   );

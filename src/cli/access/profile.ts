@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, realpathSync, renameSync, rmSync, statSync, writ
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import type { Document } from "yaml";
+import { splitAddresses } from "../../base/broker-address.js";
 import { QuireError } from "../../base/errors.js";
 import { suggest } from "../../base/text/suggest.js";
 
@@ -131,7 +132,5 @@ function parseSettings(content: unknown, path: string): ProfileSettings {
   };
   return Object.fromEntries(Object.entries(content as object).map(([key, value]) => [key, parse(key, value)]));
 }
-
-export const splitAddresses = (text: string): string[] => text.split(",").map((address) => address.trim());
 
 const problem = (path: string, what: string): QuireError => new QuireError("INVALID_SETTING", `profile ${path} ${what}`);

@@ -1,3 +1,4 @@
+import { splitAddresses } from "../../base/broker-address.js";
 import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
 import type { Quire } from "../../client/index.js";
@@ -6,7 +7,6 @@ import { Mirror } from "../../mirror/mirror.js";
 import type { MirrorSource } from "../../mirror/mirror-source.js";
 import { quireSource } from "../../mirror/quire-source.js";
 import { topicChoice } from "../../mirror/topic-choice.js";
-import { splitAddresses } from "../access/profile.js";
 import { command } from "../command-line/command.js";
 import { withoutMark } from "../command-line/operands.js";
 import { interruption, onStopSignal, surviveClosedOutput } from "../command-line/signals.js";

@@ -1,4 +1,6 @@
 /** Asks a running broker, as a client, what its cluster reports. */
+
+import { splitAddresses } from "../../base/broker-address.js";
 import { toQuireError } from "../../base/errors.js";
 import { printable } from "../../base/text/fit-text.js";
 import { plural } from "../../base/text/format.js";
@@ -8,7 +10,7 @@ import { IF_DOUBT_HALTS } from "../../doctor/check-quorums.js";
 import type { ClusterReport } from "../../doctor/examine.js";
 import { type Finding, ok, problem, warning } from "../../doctor/finding.js";
 import { isProfileFor } from "../access/choose-cluster.js";
-import { readProfile, splitAddresses } from "../access/profile.js";
+import { readProfile } from "../access/profile.js";
 import { type ConnectionArgs, connectionOf, withConnection } from "../options/connection.js";
 import { isComplete, missingInCluster } from "../status/incomplete-replicas.js";
 import { leaderlessSets, withMajority } from "./leaderless-sets.js";

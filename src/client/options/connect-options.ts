@@ -4,6 +4,7 @@ import { checkProducerName } from "../../base/names.js";
 import { type Logger, silentLogger } from "../../base/ports.js";
 import { Acks, type AcksName, Compression, type CompressionName } from "../../base/records/record-batch.js";
 import type { ThrottleEvent } from "../connection/throttle-dial.js";
+import { resolveBrokers } from "./brokers-option.js";
 import { checkNames, checkNumber, type NumberOption, refuse } from "./option-checks.js";
 import { type ResolvedSecurity, resolveSecurity, SECURITY_NAMES, type SecurityOptions } from "./security-options.js";
 
@@ -84,8 +85,11 @@ type NumberOptions = { readonly [Name in keyof typeof NUMBERS]: number };
 
 /** The options of `connect`. Only `brokers` is required. */
 export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions {
-  /** The addresses (`host:port`) of 1 to 100 brokers. The client learns the addresses of all other brokers from these. */
-  readonly brokers: readonly string[];
+  /**
+   * The addresses of 1 to 100 brokers, as a list or in one string with commas: `host:port`, a host with the default port 9701, or a URL such as
+   * `grpcs://host:port`. The client learns the addresses of all other brokers from these.
+   */
+  readonly brokers: string | readonly string[];
   /**
    * Whether the client connects to each broker at its advertised address. With `false`, it connects only to the addresses in `brokers`, such as a load balancer
    * or a forwarded port, and the brokers pass its calls on to each other. That costs a further hop, and needs feature level 9. Default: true.
@@ -133,7 +137,9 @@ export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions 
 }
 
 /** The options of `connect` after `resolveOptions` has added the defaults. */
-export type ClientOptions = Required<Omit<ConnectOptions, "signal" | keyof SecurityOptions>> & ResolvedSecurity;
+export type ClientOptions = Required<Omit<ConnectOptions, "brokers" | "signal" | keyof SecurityOptions>> & {
+  readonly brokers: readonly string[];
+} & ResolvedSecurity;
 
 const CONNECT_NAMES = [
   "brokers",
@@ -157,13 +163,14 @@ export function resolveOptions(given: ConnectOptions): ClientOptions {
   const numbers: Record<string, number> = {};
   for (const [name, option] of Object.entries(NUMBERS)) numbers[name] = checkNumber(name, given[name as keyof NumberOptions] ?? option.value, option);
   const { batchBytes, fullSpeedBatchBytes, transactionBatchBytes } = numbers as NumberOptions;
+  const seeds = resolveBrokers(given.brokers, given.tls);
   const resolved: ClientOptions = {
     ...(numbers as NumberOptions),
     fullSpeedBatchBytes: Math.max(batchBytes, given.fullSpeedBatchBytes ?? given.batchBytes ?? fullSpeedBatchBytes),
     transactionBatchBytes: given.transactionBatchBytes ?? given.batchBytes ?? transactionBatchBytes,
-    brokers: checkBrokers(given.brokers),
+    brokers: seeds.brokers,
     direct: given.direct ?? true,
-    ...resolveSecurity(given),
+    ...resolveSecurity(seeds.tls ? { ...given, tls: true } : given),
     acks: given.acks ?? "quorum",
     compression: given.compression ?? "none",
     idempotence: given.idempotence ?? given.acks !== "none",
@@ -202,18 +209,4 @@ function checkIdempotence({ idempotence, producer, acks, inFlightBatchesMax }: C
       `inFlightBatchesMax is ${inFlightBatchesMax}; brokers remember the last ${limits.producerBatchesKept} batches of a producer: use at most ${limits.producerBatchesKept}, or idempotence: false`,
     );
   }
-}
-
-const ADDRESS = /^(\[[0-9a-fA-F:.]+\]|[^\s:/]+):(\d{1,5})$/;
-
-function checkBrokers(brokers: unknown): readonly string[] {
-  if (!Array.isArray(brokers) || brokers.length === 0 || brokers.length > 100)
-    return refuse("brokers", "brokers must be a list of 1 to 100 addresses in the form host:port");
-  for (const address of brokers) {
-    const port = typeof address === "string" ? Number(ADDRESS.exec(address)?.[2] ?? 0) : 0;
-    if (typeof address === "string" && address.includes("@"))
-      refuse("brokers", "a broker address is host:port, without credentials; use the options user and password");
-    if (port < 1 || port > 65_535) refuse("brokers", `broker address ${JSON.stringify(address)} is not host:port`);
-  }
-  return [...new Set(brokers as string[])];
 }

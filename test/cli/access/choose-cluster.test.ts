@@ -70,3 +70,9 @@ test("a damaged profile is refused without showing its token", async (context) =
     await assert.rejects(readProfile(path, {}), (error: Error) => message.test(error.message) && !error.message.includes("hunter2"), text);
   }
 });
+
+test("a profile serves its brokers in any notation, and a URL can turn TLS on", () => {
+  const usual = { ...profile, settings: { brokers: ["a:9701", "b"], token: "stored" } };
+  assert.deepEqual(chosen({}, { QUIRE_BROKERS: "a; grpc://b:9701," }, usual), { brokers: ["a", "grpc://b:9701"], tls: false, token: "stored" });
+  assert.deepEqual(chosen({ brokers: "https://a" }, {}, usual), { brokers: ["https://a"], tls: {} });
+});

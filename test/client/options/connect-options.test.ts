@@ -18,7 +18,7 @@ test("wrong options are refused with a remedy, and missing ones have their defau
   refused({ lingerMs: -1 }, /0 to 10000/);
   refused({ lingerMs: "5" }, /whole number/);
   refused({ brokers: [] }, /1 to 100/);
-  refused({ brokers: ["localhost"] }, /host:port/);
+  refused({ brokers: ["localhost:"] }, /host:port/);
   refused({ brokers: ["localhost:99999"] }, /host:port/);
   refused({ brokers: [7] }, /host:port/);
   refused({ acks: "all" }, /quorum, leader, none/);
