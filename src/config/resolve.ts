@@ -124,7 +124,7 @@ function fromFile({ file }: Sources, problems: string[]): Given[] {
  * Returns the settings of a file by their full names, such as `log.level`. An object in place of a setting's value is kept, and the parser of the setting then
  * refuses it.
  */
-function flatten(content: object, prefix: string): [string, unknown][] {
+export function flatten(content: object, prefix: string): [string, unknown][] {
   return Object.entries(content).flatMap(([key, value]) => {
     const name = `${prefix}${key}`;
     const isSection = typeof value === "object" && value !== null && !Array.isArray(value) && !isSettingName(name);

@@ -127,6 +127,7 @@ const clusterCommands: Commands = {
 };
 
 const brokerCommands: Commands = {
+  add: async () => (await import("../commands/broker-add.js")).brokerAddCommand,
   drain: async () => (await import("../commands/broker-drain.js")).brokerDrainCommand,
   resume: async () => (await import("../commands/broker-resume.js")).brokerResumeCommand,
   remove: async () => (await import("../commands/broker-remove.js")).brokerRemoveCommand,
@@ -219,7 +220,7 @@ const commands: Commands = {
   mqtt: async (args) => commandGroup("mqtt", "Manage MQTT sessions, retained messages and mappings", await load("mqtt", mqttCommands, args)),
   connection: async (args) => commandGroup("connection", "Show and close the connections of clients", await load("connection", connectionCommands, args)),
   cluster: async (args) => commandGroup("cluster", "Show and rebalance the cluster, and finish an upgrade", await load("cluster", clusterCommands, args)),
-  broker: async (args) => commandGroup("broker", "Drain, remove and replace brokers", await load("broker", brokerCommands, args)),
+  broker: async (args) => commandGroup("broker", "Add, drain, remove and replace brokers", await load("broker", brokerCommands, args)),
   partition: async (args) => commandGroup("partition", "Move a partition to other brokers", await load("partition", partitionCommands, args)),
   move: async (args) => commandGroup("move", "Show, cancel and throttle the moves of partitions", await load("move", moveCommands, args)),
   export: async () => (await import("../commands/export.js")).exportCommand,

@@ -31,5 +31,5 @@ function nextStep(holder: Holder, folder: string): string {
     return `Give ${folder} and the cluster's ca.crt to the device. It logs in as device:FLEET:${holder.name} if tls.deviceCaFiles has FLEET=FILE, where FILE is the fleet's authority/ca.crt.`;
   if (holder.kind === "user")
     return `Give ${folder} to the user. The certificate logs in while ${holder.name} is a user of the cluster, or is in auth.administrators.`;
-  return `Copy the files in ${folder} to the broker's machine. Set tls.certFile to broker.crt, tls.keyFile to broker.key, and tls.caFile and tls.clientCaFile to ca.crt. For a new broker, copy the quire.yaml of another one, change nodeId and the addresses, and replace peers with join.`;
+  return `Copy the files in ${folder} to the broker's machine. Set tls.certFile to broker.crt, tls.keyFile to broker.key, and tls.caFile and tls.clientCaFile to ca.crt. To get the settings of a new broker too, delete that folder, and run "quire broker add HOST".`;
 }

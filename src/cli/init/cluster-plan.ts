@@ -73,4 +73,4 @@ export function planCluster({ hosts: given, root, portBase, listeners: chosen }:
   return { isLocal, brokers };
 }
 
-export const settingsFileOf = ({ folder }: BrokerPlan): string => join(folder, "quire.yaml");
+export const settingsFileOf = ({ folder }: Pick<BrokerPlan, "folder">): string => join(folder, "quire.yaml");

@@ -1,8 +1,9 @@
-/** What the operator does after `quire init`, as commands that can be pasted into a shell. */
+/** What the operator does after `quire init` or `quire broker add`, as commands that can be pasted into a shell. */
 import { resolve } from "node:path";
 import { authorityFiles } from "../certs/certificate-folder.js";
 import { CERTIFICATE_DAYS, certsCommand } from "../certs/certificate-options.js";
-import { type ClusterPlan, SETTINGS_FOLDER, settingsFileOf } from "./cluster-plan.js";
+import { type BrokerPlan, type ClusterPlan, SETTINGS_FOLDER, settingsFileOf } from "./cluster-plan.js";
+import type { JoinPlan } from "./join-plan.js";
 
 type Step = readonly [text: string, commands: readonly string[]];
 
@@ -13,7 +14,7 @@ const quoted = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word :
 export function nextSteps(plan: ClusterPlan, { root, profile, administrator }: { root: string; profile: string; administrator: string }): string {
   const [first] = plan.brokers;
   const steps: readonly Step[] = [
-    ...(plan.isLocal ? startHere(plan) : startOnMachines(plan)),
+    ...(plan.isLocal ? startHere(plan) : startOnMachines(plan.brokers, "each")),
     ["Use the cluster as its administrator:", [`export QUIRE_PROFILE=${quoted(resolve(profile))}`, "quire cluster status --wait"]],
     ["Give each program a user, its rights, a token, and ca.crt:", PROGRAM_COMMANDS],
     [
@@ -25,17 +26,26 @@ export function nextSteps(plan: ClusterPlan, { root, profile, administrator }: {
       [certsCommand("renew", { folder: root })],
     ],
   ];
-  return steps.map(([text, commands], at) => `${at + 1}. ${text}\n\n${commands.map((line) => `     ${line}`).join("\n")}`).join("\n\n");
+  return numbered(steps);
 }
 
-const startHere = ({ brokers }: ClusterPlan): Step[] => [
-  ["Start each broker in a terminal of its own:", brokers.map((broker) => `quire server --config ${quoted(settingsFileOf(broker))}`)],
-];
+export function joinSteps(plan: JoinPlan, profile: string | undefined): string {
+  const start: Step[] = plan.isLocal ? [["Start the broker in a terminal of its own:", [serverCommand(plan)]]] : startOnMachines([plan], "the");
+  const status = `quire cluster status${profile === undefined ? "" : ` --profile ${quoted(profile)}`}`;
+  return numbered([...start, [`Check that broker ${plan.nodeId} has joined:`, [status]]]);
+}
 
-const startOnMachines = ({ brokers }: ClusterPlan): Step[] => [
-  ["Copy each broker's folder to its machine:", brokers.map(({ folder, host }) => `scp -r ${quoted(folder)} ${quoted(`${host}:quire-broker`)}`)],
+const numbered = (steps: readonly Step[]): string =>
+  steps.map(([text, commands], at) => `${at + 1}. ${text}\n\n${commands.map((line) => `     ${line}`).join("\n")}`).join("\n\n");
+
+const serverCommand = (broker: Pick<BrokerPlan, "folder">): string => `quire server --config ${quoted(settingsFileOf(broker))}`;
+
+const startHere = ({ brokers }: ClusterPlan): Step[] => [["Start each broker in a terminal of its own:", brokers.map(serverCommand)]];
+
+const startOnMachines = (brokers: readonly Pick<BrokerPlan, "folder" | "host">[], each: "each" | "the"): Step[] => [
+  [`Copy ${each} broker's folder to its machine:`, brokers.map(({ folder, host }) => `scp -r ${quoted(folder)} ${quoted(`${host}:quire-broker`)}`)],
   [
-    "On each machine, with Node and quire installed:",
+    `On ${each} machine, with Node and quire installed:`,
     [
       "sudo useradd --system --user-group quire",
       `sudo install -D -m 640 -g quire -t ${SETTINGS_FOLDER} quire-broker/{quire.yaml,ca.crt,broker.crt,broker.key}`,

@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import { appendFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { parse } from "yaml";
+import { readSettingsFile } from "../../../src/config/read-file.js";
+import { resolve } from "../../../src/config/resolve.js";
+import { Workspace } from "../certs/workspace.js";
+
+const fileOf = (space: Workspace, nodeId: number): string => join(space.root, `broker-${nodeId}`, "quire.yaml");
+const configOf = (space: Workspace, nodeId: number) => resolve({ file: readSettingsFile(fileOf(space, nodeId)) }).config;
+
+test("a new machine gets the settings of the cluster with its own identity, and a refusal writes nothing", async () => {
+  using space = new Workspace();
+  assert.match(await space.refusal("broker", "add", "d"), /has no quire.yaml of a broker/);
+  await space.succeed("init", "a", "b", "c", "--kafka");
+  appendFileSync(fileOf(space, 1), "rack: east\nlog.level: warn\nkafka.advertise: a:19092\n");
+  const before = space.contents();
+  for (const [words, why] of [
+    ["d", /with --rack/],
+    ["b --rack west", /already has broker 2/],
+    ["localhost", /cannot reach localhost/],
+    ["d --rack west --node-id 3", /node id 3 is taken/],
+    ["d --rack west --port 65500", /port outside/],
+  ] as const) {
+    assert.match(await space.refusal("broker", "add", ...words.split(" ")), why);
+  }
+  assert.deepEqual(space.changedSince(before), []);
+
+  assert.match(await space.succeed("broker", "add", "fd00::4", "--rack", "west"), /scp -r .*broker-4' '\[fd00::4\]:quire-broker'/);
+  const first = configOf(space, 1);
+  assert.deepEqual(configOf(space, 4), {
+    ...first,
+    ...{ nodeId: 4, rack: "west", peers: [], join: ["a:9801", "b:9801", "c:9801"] },
+    ...{ listen: "[::]:9701", advertise: "[fd00::4]:9701", peerListen: "[::]:9801", peerAdvertise: "[fd00::4]:9801" },
+    http: { ...first.http, listen: "[::]:9601" },
+    kafka: { ...first.kafka, listen: "[::]:9092", advertise: "[fd00::4]:19092" },
+  });
+  assert.ok(new X509Certificate(space.read("broker-4/broker.crt")).checkIP("fd00::4"));
+  assert.equal(space.read("broker-4/quire.service"), space.read("broker-1/quire.service"));
+  assert.equal(parse(space.read("user-admin/profile.yaml")).brokers.at(-1), "[fd00::4]:9701");
+
+  rmSync(join(space.root, "broker-4"), { recursive: true });
+  assert.equal(JSON.parse(await space.succeed("broker", "add", "e", "--rack", "west", "--json")).nodeId, 5, "a moved folder does not free its id");
+});
+
+test("a broker on this machine gets the next ports, and no file of another broker", async () => {
+  using space = new Workspace();
+  await space.succeed("init", "localhost", "localhost", "localhost", "--mqtt");
+  assert.match(await space.refusal("broker", "add", "localhost", "--port", "9702"), /another broker has/);
+  await space.succeed("broker", "add", "localhost");
+  const { listen, peerListen, http, mqtt } = configOf(space, 4);
+  assert.deepEqual([listen, peerListen, http.listen, mqtt.listen], ["localhost:9704", "localhost:9804", "localhost:9604", "localhost:1886"]);
+  assert.doesNotMatch(space.read("broker-4/quire.yaml"), /broker-1/);
+});
