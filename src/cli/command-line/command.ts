@@ -49,7 +49,7 @@ export function command<const P extends OptionTable, const O extends OptionTable
         // `parseNumbers` needs the texts, because yargs would turn an empty one into 0.
         .string(numberNames(spec.options))
         .strict()
-        .fail(usageErrorHandler({ usage: spec.usage, options: Object.keys(spec.options) }))
+        .fail(usageErrorHandler({ usage: spec.usage, options: Object.keys(spec.options), unknownFlags: () => unknownFlags(y) }))
         .epilogue(EXIT_CODES_HELP);
       // The command and the description of an example are passed as one string. With two arguments, yargs would print
       // two columns and wrap long commands, and users could not copy them.
@@ -77,6 +77,10 @@ export function command<const P extends OptionTable, const O extends OptionTable
     },
   };
 }
+
+/** yargs lists every declared option among the aliases. Its own keys, and those of this file, do not begin with a letter. */
+const unknownFlags = ({ parsed }: Argv): string[] =>
+  parsed === false ? [] : Object.keys(parsed.argv).filter((name) => /^[a-z]/i.test(name) && !Object.hasOwn(parsed.aliases, name));
 
 /** Defines a command that consists of other commands, such as `quire topic`. @param words all of its words: `queue dead` */
 export const commandGroup = (words: string, summary: string, commands: readonly CommandModule[]): CommandModule => ({

@@ -2,14 +2,15 @@
  * Creates the errors for wrong use of commands. Each error names the problem and the command that prints the help text.
  */
 import { QuireError } from "../../base/errors.js";
-import { suggest } from "../../base/text/suggest.js";
+import { suggestions } from "../../base/text/suggest.js";
 import { withoutMark } from "./operands.js";
 
 /** Names that other programs use, with the commands that the user probably means. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   add: ["create", "set", "allow"],
   new: ["create", "set"],
-  create: ["set"],
+  create: ["set", "add"],
+  join: ["add"],
   ls: ["list"],
   info: ["describe"],
   show: ["describe"],
@@ -46,8 +47,9 @@ const usageError = (problem: string, usage: string): QuireError =>
 /** @param group the name of a group of commands; empty for the program itself */
 export function unknownCommand(group: string, word: string, commands: readonly string[]): QuireError {
   const synonyms = Object.hasOwn(SYNONYMS, word) ? SYNONYMS[word] : undefined;
-  const meant = synonyms?.find((synonym) => commands.includes(synonym) || (group === "" && synonym.startsWith("--"))) ?? suggest(word, commands);
-  const remedy = meant === undefined ? `use one of ${commands.join(", ")}` : `did you mean ${quire(group, meant)}?`;
+  const synonym = synonyms?.find((each) => commands.includes(each) || (group === "" && each.startsWith("--")));
+  const meant = (synonym === undefined ? suggestions(word, commands) : [synonym]).map((name) => quire(group, name));
+  const remedy = meant.length === 0 ? `use one of ${commands.join(", ")}` : `did you mean ${meant.join(" or ")}?`;
   return usageError(`there is no command ${quire(group, word)}; ${remedy}`, group);
 }
 
@@ -73,24 +75,27 @@ interface Usage {
   readonly usage: string;
   /** The names of the command's options, without dashes. */
   readonly options: readonly string[];
+  readonly unknownFlags?: () => readonly string[];
 }
 
 /**
  * Returns a handler for `fail` of yargs. The handler throws INVALID_FIELD for wrong usage, and rethrows all other
  * errors.
  */
-export function usageErrorHandler({ usage, options }: Usage) {
+export function usageErrorHandler({ usage, options, unknownFlags }: Usage) {
   return (text: string | null, error: Error | undefined): void => {
     if (error !== undefined && error.name !== "YError") throw error;
-    const message = withoutMark(text ?? error?.message ?? "");
+    // An unknown flag takes the next word as its value, and yargs then reports only that this word is missing.
+    const causes = text?.startsWith("Not enough non-option") ? (unknownFlags?.() ?? []) : [];
+    const message = causes.length > 0 ? `Unknown arguments: ${causes.join(", ")}` : withoutMark(text ?? error?.message ?? "");
     const [problem = message] = REWORDED.flatMap(([pattern, reworded]) => {
       const found = pattern.exec(message);
       return found === null ? [] : [reworded(found, usage)];
     });
     const unknown = /^Unknown arguments?: (.+)$/.exec(message)?.[1]?.split(", ") ?? [];
     // yargs removes the dashes of options, so a word that begins with a dash is an operand.
-    const meant = unknown.flatMap((word) => (word.startsWith("-") ? [] : (suggest(word, [...options, "help", "version"]) ?? [])));
-    const remedies = meant.map((option) => `; did you mean --${option}?`);
+    const meant = unknown.map((word) => (word.startsWith("-") ? [] : suggestions(word, [...options, "help", "version"])));
+    const remedies = meant.filter((names) => names.length > 0).map((names) => `; did you mean --${names.join(" or --")}?`);
     throw usageError(`${problem}${remedies.join("")}`, usage);
   };
 }

@@ -12,6 +12,7 @@ import { paragraph, plural, print, printJson, printMessage, table } from "../out
 import { showProgressBar } from "../output/progress-bar.js";
 import { changesUnderWay } from "../status/changes-under-way.js";
 import { isComplete, isUnreported, metadataNote, missingInCluster } from "../status/incomplete-replicas.js";
+import { internalPartitionsNote } from "../status/internal-partitions.js";
 import { listenerAdvice, servedProtocols } from "../status/listener-status.js";
 import { type SecurityWarning, securityWarnings, warningLine } from "../status/security-warnings.js";
 import { untilComplete } from "../status/until-complete.js";
@@ -155,5 +156,6 @@ function statusText(cluster: Status): string {
         nodeId === controllerNodeId ? "controller" : "",
       ]),
     ),
+    ...internalPartitionsNote(cluster).flatMap((note) => ["", paragraph(note)]),
   ].join("\n");
 }
