@@ -33,7 +33,7 @@ export class Tickets {
     this.#signal = signal;
   }
 
-  /** Creates the topic only if it is missing, because even `ifNotExists` needs the permission to create. */
+  /** Creates the topic only if it is missing, because the audit log records a refused attempt. */
   static async open(quire: Quire, name: string, signal: AbortSignal): Promise<Tickets> {
     const topic = quire.topic(name, { serializer: text });
     const settings = { retentionMs: RETENTION_MS, segmentAgeMs: RETENTION_MS, cleanup: "delete", flush: "batch" } as const;

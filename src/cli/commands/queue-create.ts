@@ -20,6 +20,7 @@ export const queueCreateCommand = command({
     order: { choices: ["none", "key"], default: "none", requiresArg: true, describe: "key: one job of each key runs at a time. It cannot change later" },
     from: { choices: ["earliest", "latest"], default: "earliest", requiresArg: true, describe: "latest: skip the records that the topic already has" },
     ...settingOptions,
+    "if-not-exists": { type: "boolean", default: false, describe: "Succeed if the group already exists, whatever its settings are" },
     ...jsonOption,
     ...connectionOptions,
   } as const,
@@ -34,7 +35,9 @@ export const queueCreateCommand = command({
     await withQuire(args, async (quire) => {
       const queue = quire.topic(topic).queue(group);
       // `create` would change an existing group, without the question that precedes a loss of jobs.
-      if ((await quire.queues({ topic, group })).length > 0) {
+      const [existing] = await quire.queues({ topic, group });
+      if (existing !== undefined) {
+        if (args["if-not-exists"]) return args.json ? printJson(existing) : print(`Nothing is changed: ${queueTitle(existing)} already exists.`);
         const remedy = `change it with "quire queue update ${queueWords(args)}", or use a new group for another order`;
         throw new QuireError("INCONSISTENT_GROUP", `${queueTitle(args)} already exists; ${remedy}`, { details: { group } });
       }

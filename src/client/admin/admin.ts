@@ -57,11 +57,25 @@ export class Admin {
       if (options.validateOnly !== true) this.#learn(created);
       return topicDescription(created);
     } catch (error) {
-      if (!(error instanceof QuireError) || error.reason !== "TOPIC_ALREADY_EXISTS") throw error;
+      if (!(error instanceof QuireError)) throw error;
+      if (error.reason === "PERMISSION_DENIED" && options.ifNotExists === true) return await this.#existingTopic(name, options, error);
+      if (error.reason !== "TOPIC_ALREADY_EXISTS") throw error;
       // An earlier attempt without an answer may have created the topic, unless the existing topic differs from the request.
       const isCreated = mayBeCreated && error.details["asRequested"] !== "false";
       if (options.ifNotExists !== true && !isCreated) throw error;
       return await this.getTopic(name, options);
+    }
+  }
+
+  /**
+   * Returns a topic to a user who may not create it. A missing topic and a hidden one give the same refusal. Looking before the attempt to create would avoid
+   * the refusal, but a lagging broker could then show a deleted topic to a user who wants to create it again.
+   */
+  async #existingTopic(name: string, limits: CallLimits, refusal: QuireError): Promise<TopicDescription> {
+    try {
+      return await this.getTopic(name, limits);
+    } catch (error) {
+      throw error instanceof QuireError && (error.reason === "TOPIC_NOT_FOUND" || error.reason === "PERMISSION_DENIED") ? refusal : error;
     }
   }
 

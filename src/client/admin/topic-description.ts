@@ -83,8 +83,8 @@ export interface CreateTopicOptions extends CallLimits {
   /** Whether to check the request without creating the topic. Default: false. */
   readonly validateOnly?: boolean;
   /**
-   * Whether to return an existing topic with this name instead of failing with TOPIC_ALREADY_EXISTS. Its settings can differ from the requested ones. Default:
-   * false.
+   * Whether to return an existing topic with this name instead of failing with TOPIC_ALREADY_EXISTS. Its settings can differ from the requested ones. An
+   * existing topic needs only the permission to describe it. Default: false.
    */
   readonly ifNotExists?: boolean;
 }

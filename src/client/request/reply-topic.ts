@@ -21,7 +21,7 @@ export function replyTopicName(topic: string): string {
   throw new QuireError("INVALID_NAME", `topic name ${topic} is ${topic.length} characters long; a topic for requests can have at most ${lengthMax}`);
 }
 
-/** Returns the number of partitions of the reply topic. Creates it only if it is missing, because even `ifNotExists` needs the permission to create. */
+/** Returns the number of partitions of the reply topic. Creates it only if it is missing, because the audit log records a refused attempt. */
 export async function ensureReplyTopic(requests: Pick<Topic<unknown>, "describe">, replies: ReplyTopic): Promise<number> {
   try {
     return (await replies.describe()).partitions;

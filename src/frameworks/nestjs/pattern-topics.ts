@@ -28,7 +28,7 @@ export async function openTopic(quire: Quire, route: string, createTopics: Patte
   const topic = quire.topic(topicNameOf(route), { serializer: payloadSerializer });
   if (createTopics === false) return topic;
   try {
-    // Even `ifNotExists` needs the permission to create, which a service with existing topics should not need.
+    // For a service that may not create topics, `ifNotExists` alone would leave a refusal in the audit log.
     await topic.describe();
   } catch (thrown) {
     if (!(thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND")) throw thrown;
