@@ -9,14 +9,16 @@ import type { ListenSockets, Peer } from "./socket-port.js";
 
 const KEEP_ALIVE_MS = 60_000;
 
-export const listenNodeSockets: ListenSockets = async ({ address, tls, isForFleet, accept, failed }) => {
+export const listenNodeSockets: ListenSockets = async ({ address, tls, protocolGate, isForFleet, accept, failed }) => {
   // A client that has ended its side may still wait for responses.
   const options = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
   const server = createServer(options, (socket) => accept(socket, peerOf(socket)));
   const descriptorsMax = isForFleet ? await readDescriptorsMax() : undefined;
   if (descriptorsMax !== undefined) server.maxConnections = Math.floor(descriptorsMax * fleetLimits.descriptorShareWithHandshakes);
   const limits = { ...(isForFleet && { queue: fleetLimits.tlsQueue }), ...tls?.limits };
-  const gate = tls && new TlsGate({ ...tls, limits, protocols: [], refusePlaintext: (socket) => socket.destroy() });
+  const refuse = (socket: Socket): void => void socket.destroy();
+  const gate = tls && new TlsGate({ ...tls, limits, protocols: [], refusePlaintext: protocolGate?.before(refuse) ?? refuse });
+  protocolGate?.guard(server);
   gate?.guard(server);
   await once(server.listen({ ...splitAddress(address), ...(isForFleet && { backlog: fleetLimits.listenBacklog }) }), "listening");
   server.on("error", failed);
@@ -25,6 +27,7 @@ export const listenNodeSockets: ListenSockets = async ({ address, tls, isForFlee
     close() {
       server.close();
       gate?.close();
+      protocolGate?.close();
     },
   };
 };

@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { ConnectionSecurity } from "../tls/connection-security.js";
 import type { PortTls } from "../tls/tls-gate.js";
+import type { ProtocolGate } from "../wrong-port/protocol-gate.js";
 
 /** A stream of bytes in both directions. It stays writable after the other side has ended its direction. A reset is an `error`, which `close` follows. */
 export type ByteSocket = Duplex & Pick<Socket, "destroySoon" | "bytesRead" | "bytesWritten">;
@@ -19,6 +20,8 @@ export interface ListenOptions {
   readonly address: string;
   /** Undefined without a certificate. Only the adapter for a real network uses it. */
   readonly tls: PortTls | undefined;
+  /** Answers clients that need another port. Only the adapter for a real network uses it. */
+  readonly protocolGate?: ProtocolGate | undefined;
   /** Whether thousands of clients may connect at once. */
   readonly isForFleet?: boolean;
   /** Called after the TLS handshake. The socket may be paused. */

@@ -4,6 +4,7 @@ import { onAbort } from "../base/on-abort.js";
 import type { Clock, Logger, Metrics } from "../base/ports.js";
 import type { ClusterView } from "../cluster/view.js";
 import type { PortTls } from "../tls/tls-gate.js";
+import type { ProtocolGate } from "../wrong-port/protocol-gate.js";
 import type { ClientSession } from "./client-session.js";
 import { closeReports, type ReportClose, withArticle } from "./close-reports.js";
 import { clusterRefusal } from "./cluster-refusal.js";
@@ -18,6 +19,7 @@ export interface SocketServerOptions {
   readonly listenSockets: ListenSockets;
   /** Undefined without a certificate. */
   readonly tls: PortTls | undefined;
+  readonly protocolGate?: (name: string) => ProtocolGate;
   readonly view: Pick<ClusterView, "ready" | "featureLevel">;
   readonly openSession: OpenSession;
   readonly clock: Clock;
@@ -83,6 +85,7 @@ class PortListener implements SocketListener {
     this.#listening = await listenSockets({
       address: listen,
       tls,
+      protocolGate: this.#options.protocolGate?.(name),
       isForFleet: fleet !== undefined,
       accept: (socket, peer) => this.#accept(socket, peer),
       failed: (error) => logger.warn({ error }, `could not accept the connection of ${withArticle(title)} client`),

@@ -1,4 +1,5 @@
 import type { Logger, Metrics } from "../base/ports.js";
+import { portsOf } from "../config/ports-of.js";
 import type { Config } from "../config/settings.js";
 import { CertificateFiles } from "../tls/certificate-files.js";
 import type { CertificateExpiry } from "../tls/check-material.js";
@@ -8,6 +9,7 @@ import type { PortTls } from "../tls/tls-gate.js";
 import { dialWith } from "../wire/channel/grpc-channel.js";
 import { STRANGER_CONNECTIONS_MAX, strangerLimits } from "../wire/server/stranger-limits.js";
 import type { CreateServer, Dial, ServerSecurity } from "../wire/transport.js";
+import { ProtocolGate } from "../wrong-port/protocol-gate.js";
 import { BrokerCredentials } from "./broker-credentials.js";
 import type { BrokerPorts } from "./broker-ports.js";
 
@@ -21,6 +23,8 @@ export interface BrokerTransport {
   /** For another protocol over gRPC. Its port accepts TLS even without `tls.certFile`, because some clients use TLS by default and trust any certificate. */
   listenerServer(protocol: string): CreateServer;
   readonly createPeerServer: CreateServer;
+  /** Creates the gate of the port with this name. */
+  readonly protocolGate: (name: string) => ProtocolGate;
   /** How a further port for clients uses TLS. Absent without a certificate. */
   readonly clientTls?: PortTls;
   /** When the loaded certificate and authorities expire. Empty without TLS. */
@@ -38,24 +42,27 @@ interface BrokerTransportOptions {
 /** @throws QuireError INVALID_SETTING if the files of TLS cannot be used */
 export async function openBrokerTransport({ config, ports, logger: parent, metrics }: BrokerTransportOptions): Promise<BrokerTransport> {
   const { clock, dial } = ports;
-  const serverWith =
-    (security: ServerSecurity): CreateServer =>
-    (options) =>
-      ports.createServer(options, security);
   const strangers = { clock, limits: { ...strangerLimits, ...(config.auth.mode === "required" && { connections: STRANGER_CONNECTIONS_MAX }) } };
   const closedOf =
     (protocol: string) =>
     (reason: string): void =>
       metrics.counter("quire_connections_closed_total", { protocol, reason }).add();
+  const protocolGate = (name: string): ProtocolGate =>
+    new ProtocolGate({ name, ports: portsOf(config), clock, logger: parent, ...(name !== "peer" && { refused: () => closedOf(name)("malformed") }) });
+  const serverWith =
+    (name: string, security: ServerSecurity): CreateServer =>
+    (options) =>
+      ports.createServer(options, { ...security, protocolGate: protocolGate(name) });
   const closed = closedOf("grpc");
   const logger = parent.child({ part: "tls" });
   const ofClient = limitFailureLog(clock, (fields) => logger.info(fields, "refused a connection on the port for clients"));
   if (config.tls.certFile === "") {
     const guarded = config.auth.mode === "off" ? {} : { strangers };
-    const createClientServer = serverWith({ ...guarded, closed });
+    const createClientServer = serverWith("grpc", { ...guarded, closed });
     const tls: PortTls = { source: selfSignedSource(), clock, acceptsPlaintext: true, audience: "clients", onFailure: ofClient };
-    const listenerServer = (protocol: string): CreateServer => serverWith({ ...guarded, tls, isSelfSigned: true, closed: closedOf(protocol) });
-    return { dial, verifiesNodes: false, createClientServer, listenerServer, createPeerServer: ports.createServer, certificateExpiries: () => [], close() {} };
+    const listenerServer = (protocol: string): CreateServer => serverWith(protocol, { ...guarded, tls, isSelfSigned: true, closed: closedOf(protocol) });
+    const createPeerServer = serverWith("peer", {});
+    return { dial, verifiesNodes: false, createClientServer, listenerServer, createPeerServer, protocolGate, certificateExpiries: () => [], close() {} };
   }
   const source = await CertificateFiles.open({ files: config.tls, nodeId: config.nodeId, clock, logger });
   metrics.gauge("quire_certificate_expiry_timestamp_seconds", (report) => {
@@ -70,10 +77,11 @@ export async function openBrokerTransport({ config, ports, logger: parent, metri
   return {
     dial: dialsTls ? dialWith(new BrokerCredentials({ source, clock, onFailure: ofDial })) : dial,
     verifiesNodes: dialsTls,
-    createClientServer: serverWith({ tls: clientTls, strangers, closed }),
-    listenerServer: (protocol) => serverWith({ tls: clientTls, strangers, closed: closedOf(protocol) }),
+    createClientServer: serverWith("grpc", { tls: clientTls, strangers, closed }),
+    listenerServer: (protocol) => serverWith(protocol, { tls: clientTls, strangers, closed: closedOf(protocol) }),
     clientTls,
-    createPeerServer: serverWith({ tls: { ...port, audience: "brokers", onFailure: ofPeer } }),
+    protocolGate,
+    createPeerServer: serverWith("peer", { tls: { ...port, audience: "brokers", onFailure: ofPeer } }),
     certificateExpiries: () => source.expiries,
     close: () => source.close(),
   };

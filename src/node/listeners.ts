@@ -43,7 +43,8 @@ export class Listeners {
     const { routing, guards, clientServer } = broker;
     const { clock, view } = routing;
     const openSession: OpenSession = (options) => new ClientSession(guards, clock, options);
-    const sockets = new SocketServer({ listenSockets: ports.listenSockets, tls: transport.clientTls, view, openSession, clock, logger, metrics });
+    const { clientTls: tls, protocolGate } = transport;
+    const sockets = new SocketServer({ listenSockets: ports.listenSockets, tls, protocolGate, view, openSession, clock, logger, metrics });
     metrics.gauge("quire_connections", (report) => {
       report(clientServer.connections, { protocol: "grpc" });
       for (const [protocol, { connections = 0 }] of new Map([...this.#started, ...sockets.listeners])) report(connections, { protocol });

@@ -2,6 +2,7 @@ import type { Server, Socket } from "node:net";
 import { createServer, type TLSSocket, type Server as TlsServer } from "node:tls";
 import { KIB, limits } from "../base/limits.js";
 import type { Clock, Timer } from "../base/ports.js";
+import { hasBrokerUri } from "./certificate-names.js";
 import { ClientAuthorities } from "./client-authorities.js";
 import { type Audience, noteAuthorities, securityOf } from "./connection-security.js";
 import { explainHandshake } from "./explain-failure.js";
@@ -35,6 +36,8 @@ export interface TlsGateOptions extends PortTls {
   readonly protocols?: readonly string[];
   /** Answers a connection without TLS in the protocol of the port. The socket is paused. The gate closes it after `refusalMs`. */
   readonly refusePlaintext: (socket: Socket) => void;
+  /** On the port for brokers, answers a connection that does not claim to be from a broker. The gate closes it after `refusalMs`. Default: no answer. */
+  readonly refuseClient?: ((socket: Socket) => void) | undefined;
 }
 
 const LIMITS: GateLimits = { handshakeMs: limits.tlsHandshakeMs, connectionsPerStage: 1_000, refusalMs: 2_000 };
@@ -148,16 +151,21 @@ export class TlsGate {
   }
 
   #receivedPlaintext(arrival: Arrival): void {
-    const { acceptsPlaintext, clock, onFailure, refusePlaintext } = this.#options;
+    const { acceptsPlaintext, refusePlaintext } = this.#options;
     if (acceptsPlaintext) {
       this.#release(arrival);
       return arrival.admit(arrival.socket);
     }
-    onFailure(arrival.host, "the connection does not use TLS, and tls.mode is require");
+    this.#beginRefusal(arrival, "the connection does not use TLS, and tls.mode is require");
+    refusePlaintext(arrival.socket);
+  }
+
+  #beginRefusal(arrival: Arrival, why: string): void {
+    const { clock, onFailure } = this.#options;
+    onFailure(arrival.host, why);
     arrival.timer.cancel();
     arrival.timer = clock.after(this.#limits.refusalMs, () => this.#drop(arrival));
     this.#enter(this.#refused, arrival);
-    refusePlaintext(arrival.socket);
   }
 
   /** Returns a TLS server with the present material. It never listens, and only performs handshakes. */
@@ -193,10 +201,18 @@ export class TlsGate {
     if (arrival === undefined) return void socket.destroy();
     if (this.#options.audience === "brokers") {
       const { nodeId, certificateProblem = "the other side presented no certificate" } = securityOf(socket, "brokers");
-      if (nodeId === undefined) return this.#drop(arrival, certificateProblem);
+      if (nodeId === undefined) return this.#refusePeer(arrival, socket, certificateProblem);
     }
     this.#release(arrival);
     arrival.admit(socket);
+  }
+
+  #refusePeer(arrival: Arrival, socket: TLSSocket, why: string): void {
+    const { refuseClient } = this.#options;
+    // A broker learns from the closed connection that its certificate is refused.
+    if (refuseClient === undefined || hasBrokerUri(socket.getPeerCertificate()?.subjectaltname)) return this.#drop(arrival, why);
+    this.#beginRefusal(arrival, why);
+    refuseClient(socket);
   }
 
   /** Node has no public way from a TLS socket to the socket below it. Without `_parent`, no handshake in the tests would succeed. */

@@ -4,7 +4,7 @@ import type { CredentialKind } from "../base/access/access.js";
 import type { Caller } from "../base/call-context.js";
 
 /** The header that marks a forwarded request. The broker that receives the request answers or refuses it, and does not forward it again. */
-const FORWARDED_KEY = "quire-forwarded";
+export const FORWARDED_KEY = "quire-forwarded";
 /** The header with the address of the original caller. */
 const ADDRESS_KEY = "quire-caller";
 /** The header with the principal of the original caller, in UTF-8. Absent for a caller without identity. */

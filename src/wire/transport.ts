@@ -6,6 +6,7 @@ import type { ChannelOptions, Client, Server, ServerUnaryCall } from "@grpc/grpc
 import type { QuireError } from "../base/errors.js";
 import type { Clock } from "../base/ports.js";
 import type { PortTls } from "../tls/tls-gate.js";
+import type { ProtocolGate } from "../wrong-port/protocol-gate.js";
 import type { ClientTls } from "./channel/client-tls.js";
 import type { StrangerLimits } from "./server/stranger-limits.js";
 
@@ -73,6 +74,8 @@ export interface ServerSecurity {
   /** Called for each connection that the server closes or refuses because of a limit. */
   readonly closed?: (reason: "too_many" | "too_slow" | "idle") => void;
   readonly tls?: PortTls;
+  /** Answers clients that need another port. */
+  readonly protocolGate?: ProtocolGate;
   /** Whether no client can verify the certificate of `tls`. Anybody on the way could then read secrets, so calls count as not encrypted. */
   readonly isSelfSigned?: boolean;
   /** The limits for clients that have not logged in. */

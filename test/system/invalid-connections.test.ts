@@ -205,5 +205,8 @@ test("silent connections are accepted and closed after a time limit", async () =
 
 test("the invalid connections caused no error and only few log lines", () => {
   const bad = cluster.logOf(TARGET).filter(({ level }) => level === "warn" || level === "error");
-  assert.ok(bad.length <= 4, JSON.stringify(bad, null, 1));
+  // Each of the three mistakes about ports is logged once a minute.
+  const aboutPorts = bad.filter(({ msg }) => msg === "a client uses the wrong port").length;
+  assert.ok(aboutPorts <= 6, JSON.stringify(bad, null, 1));
+  assert.ok(bad.length - aboutPorts <= 4, JSON.stringify(bad, null, 1));
 });

@@ -2,6 +2,7 @@
 
 import { systemClock } from "../../base/system-ports.js";
 import { delay } from "../../base/waiting.js";
+import { consolePorts } from "../../config/ports-of.js";
 import type { PlaygroundAction } from "../../console/playground.js";
 import { startConsoleServer } from "../../console/server/console-server.js";
 import type { BrokerProcess } from "../../local-cluster/broker-process.js";
@@ -28,6 +29,7 @@ export async function startDevConsole(cluster: LocalCluster): Promise<DevConsole
   const options = {
     hosts: [],
     readOnly: false,
+    ports: consolePorts({ client: cluster.addresses[0] ?? "off", http: first }),
     brokers: async () => cluster.addresses,
     playground: new LocalPlayground(cluster.brokers, reportChange),
     logger: createLogger({ level: "warn", format: "pretty", output: process.stderr }),

@@ -3,6 +3,7 @@ import { QuireError } from "../../base/errors.js";
 import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
 import { httpPortTakenBy } from "../../config/contradictions.js";
+import { portsOf } from "../../config/ports-of.js";
 import type { Config, Resolved } from "../../config/settings.js";
 import type { ConsoleSecurity } from "../../console/console-security.js";
 import { BrokerConsole, CannotListenError } from "../../console/server/broker-console.js";
@@ -53,6 +54,7 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
       listen,
       hosts: [...hosts, hostOf(config.advertise || config.listen)],
       readOnly,
+      ports: portsOf(config),
       security: securityOf(config),
       tls: certificates && { material: certificates.material, acceptsPlaintext: config.tls.mode !== "require" },
       broker: {

@@ -69,7 +69,7 @@ export class MetadataWatcher {
   }
 
   /** Watches one broker after another until the client is closed. @param onFailure called when the stream from a broker has ended or could not be opened */
-  async run(onSnapshot: () => void, onFailure: (error: QuireError) => void): Promise<void> {
+  async run(onSnapshot: () => void, onFailure: (error: QuireError, address: string) => void): Promise<void> {
     const { options, ports, closing, addresses } = this.#parts;
     for (let failures = 0; !closing.aborted; ) {
       const brokers = addresses();
@@ -85,7 +85,7 @@ export class MetadataWatcher {
         if (closing.aborted) return;
         this.#answeredUntilMs = Math.min(this.#answeredUntilMs, ports.clock.monotonicMs());
         const error = toQuireError(thrown);
-        onFailure(error);
+        onFailure(error, address);
         options.logger.debug({ address, error }, "the metadata stream ended");
         if (isRefusal(error)) {
           if (!this.#isRefused) options.logger.warn({ address, error }, "the cluster refuses this client");

@@ -1,5 +1,6 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { RELAY_LEVEL } from "../../base/feature-level.js";
+import { WRONG_PORT } from "../../base/port-directory.js";
 import { relayNotEnabled, topicNotFound } from "../../base/refusals.js";
 import { abortable, pause } from "../../base/waiting.js";
 import type { TopicMetadata } from "../../wire/messages/admin-messages.js";
@@ -63,15 +64,22 @@ export class Metadata {
    * @throws QuireError if no snapshot arrives within `connectTimeoutMs`; immediately if the client is refused, or the function for its secret fails
    */
   async start(signal?: AbortSignal): Promise<void> {
+    const { connectTimeoutMs, brokers } = this.#options;
+    const wrongPorts = new Map<string, string>();
     let failure: QuireError | undefined;
     const snapshot = new Promise<void>((resolve, reject) => {
-      void this.#watcher.run(resolve, (error) => {
+      void this.#watcher.run(resolve, (error, address) => {
+        if (error.message.startsWith(WRONG_PORT)) {
+          const message = `${address} is the ${error.message}`;
+          wrongPorts.set(address, message);
+          if (wrongPorts.size === brokers.length) reject(new QuireError("INVALID_SETTING", message, { details: { option: "brokers" } }));
+          return;
+        }
         if (isRefusal(error) || error.reason === "CREDENTIALS_REQUIRED") reject(error);
         // A broker that is down must not hide why another one cannot be used.
         if (failure?.reason !== "TLS_FAILED") failure = error;
       });
     });
-    const { connectTimeoutMs, brokers } = this.#options;
     const stopTimer = new AbortController();
     const timeout = pause(this.#ports.clock, connectTimeoutMs, stopTimer.signal);
     try {
@@ -79,11 +87,12 @@ export class Metadata {
       // A broker of an earlier release would ignore the destination of a call, and refuse it for ever.
       if (isConnected && !this.#options.direct && this.cache.featureLevel < RELAY_LEVEL) throw relayNotEnabled(this.cache.featureLevel);
       if (isConnected) return;
+      // A broker of an earlier release does not explain its ports.
       const isPeerPort = failure?.reason === "UNSUPPORTED";
       const why = isPeerPort ? "this port is for other brokers (peerListen); clients use another one (listen)" : (failure?.message ?? "no response");
       throw new QuireError(
         failure?.reason ?? "BROKER_UNREACHABLE",
-        `no broker of ${brokers.join(", ")} answered within ${connectTimeoutMs} ms (connectTimeoutMs): ${why}`,
+        `no broker of ${brokers.join(", ")} answered within ${connectTimeoutMs} ms (connectTimeoutMs): ${[why, ...wrongPorts.values()].join("; ")}`,
         { cause: failure, details: { ...(failure?.reason === "TLS_FAILED" && failure.details), brokers: brokers.join(","), connectTimeoutMs } },
       );
     } finally {

@@ -73,8 +73,8 @@ export class BrokerConsole {
 
   /** Starts the thread, and resolves when it listens. */
   #start(): Promise<void> {
-    const { hosts, readOnly, security, logger, program = new URL("./console-thread.js", import.meta.url) } = this.#options;
-    const data: ThreadOptions = { listen: this.#address, tls: this.#tls, hosts, readOnly, ...(security !== undefined && { security }) };
+    const { hosts, ports, readOnly, security, logger, program = new URL("./console-thread.js", import.meta.url) } = this.#options;
+    const data: ThreadOptions = { listen: this.#address, tls: this.#tls, hosts, ports, readOnly, ...(security !== undefined && { security }) };
     const worker = new Worker(program, {
       name: "console",
       workerData: data,

@@ -3,7 +3,10 @@ import { createServer, type IncomingMessage, type Server, type ServerOptions, ty
 import { fileURLToPath } from "node:url";
 import { hostNameOf } from "../../base/address.js";
 import { KIB } from "../../base/limits.js";
+import type { PortDirectory } from "../../base/port-directory.js";
 import type { Logger } from "../../base/ports.js";
+import { systemClock } from "../../base/system-ports.js";
+import { ProtocolGate } from "../../wrong-port/protocol-gate.js";
 import type { ConsoleApi } from "../api/console-api.js";
 import type { ApiError } from "../api/messages.js";
 import { type ConsoleSecurity, NO_SECURITY } from "../console-security.js";
@@ -29,6 +32,8 @@ export interface ConsoleServerOptions {
   readonly broker?: BrokerSource;
   /** Without it, the server has no HTTPS. */
   readonly https?: HttpsOptions | undefined;
+  /** With it, the clients of other protocols learn their port. */
+  readonly ports?: PortDirectory | undefined;
   /** Only for `quire dev`. */
   readonly playground?: Playground;
   /** Default: the folder into which the page is built. */
@@ -83,13 +88,18 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   });
   server.maxConnections = CONNECTIONS_MAX;
   server.timeout = IDLE_MS_MAX;
-  const gate = options.https && serveHttps(server, options.https, logger);
+  // The gates hand over a connection paused, with its first bytes put back.
+  server.on("connection", (socket) => socket.resume());
+  const protocolGate = options.ports && new ProtocolGate({ name: "http", ports: options.ports, clock: systemClock, logger });
+  protocolGate?.guard(server);
+  const gate = options.https && serveHttps(server, options.https, logger, protocolGate);
   const port = await listenAt(server, listen);
   return {
     address: `${listen.slice(0, listen.lastIndexOf(":"))}:${port}`,
     async close() {
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
       gate?.close();
+      protocolGate?.close();
       server.closeAllConnections();
       await Promise.all([closed, api.close()]);
     },

@@ -4,6 +4,7 @@ import type { Logger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
 import { limitFailureLog } from "../../tls/failure-log.js";
 import { type PortTls, TlsGate } from "../../tls/tls-gate.js";
+import type { ProtocolGate } from "../../wrong-port/protocol-gate.js";
 import type { ApiError } from "../api/messages.js";
 
 export type HttpsOptions = Pick<PortTls, "source" | "acceptsPlaintext">;
@@ -12,17 +13,17 @@ export type HttpsOptions = Pick<PortTls, "source" | "acceptsPlaintext">;
 const CONNECTIONS_PER_STAGE = 48;
 
 /** Makes `server` accept HTTPS. The socket of a request that has used it is a `TLSSocket`. */
-export function serveHttps(server: Server, options: HttpsOptions, logger: Logger): Pick<TlsGate, "close"> {
+export function serveHttps(server: Server, options: HttpsOptions, logger: Logger, protocolGate?: ProtocolGate): Pick<TlsGate, "close"> {
   const gate = new TlsGate({
     ...options,
     audience: "browsers",
     clock: systemClock,
     limits: { connectionsPerStage: CONNECTIONS_PER_STAGE },
     onFailure: limitFailureLog(systemClock, (fields) => logger.info(fields, "refused a connection on the port for HTTP")),
-    refusePlaintext,
+    refusePlaintext: protocolGate?.before(refusePlaintext) ?? refusePlaintext,
+    // The order of the server decides, so only gRPC clients get HTTP/2, in which they learn their port.
+    ...(protocolGate && { protocols: ["http/1.1", "h2"] }),
   });
-  // The gate hands over a connection without TLS paused, with its first bytes put back.
-  server.on("connection", (socket) => socket.resume());
   gate.guard(server);
   return gate;
 }

@@ -1,4 +1,6 @@
 /** The messages between a broker and the thread that serves its console. */
+
+import type { PortDirectory } from "../../base/port-directory.js";
 import type { MetricFamily } from "../../observe/metric-family.js";
 import type { TlsMaterial } from "../../tls/tls-material.js";
 import type { ConsoleSecurity } from "../console-security.js";
@@ -9,6 +11,7 @@ export interface ThreadOptions {
   readonly listen: string;
   readonly hosts: readonly string[];
   readonly readOnly: boolean;
+  readonly ports?: PortDirectory | undefined;
   readonly security?: ConsoleSecurity;
   /** Absent without TLS. A message of the kind `renewed` replaces the material. */
   readonly tls?: { readonly material: TlsMaterial; readonly acceptsPlaintext: boolean } | undefined;

@@ -4,6 +4,7 @@ import { type ChannelOptions, ServerInterceptingCall, type ServerInterceptor, ty
 import { QuireError } from "../../base/errors.js";
 import { type ConnectionSecurity, PLAINTEXT, securityOf } from "../../tls/connection-security.js";
 import { TlsGate } from "../../tls/tls-gate.js";
+import { FORWARDED_KEY } from "../forwarding.js";
 import type { ServerSecurity } from "../transport.js";
 import { setConnection } from "./call-connection.js";
 import { closeWhenIdle } from "./close-when-idle.js";
@@ -16,7 +17,7 @@ const REMEDY_OF_BROKERS = "give the connecting broker certificates, and set its 
 /** HTTP/2 counts this size for each header, besides its name and its value. */
 const HEADER_OVERHEAD_BYTES = 32;
 
-/** Adds TLS, and the limits for clients that have not logged in, to the HTTP/2 servers of one gRPC server. Without either, it adds nothing. */
+/** Adds TLS, answers to clients on the wrong port, and the limits before a login to the HTTP/2 servers of one gRPC server. Each is optional. */
 export class ServerGuard {
   readonly #security: ServerSecurity;
   readonly #gate: TlsGate | undefined;
@@ -28,9 +29,12 @@ export class ServerGuard {
   #arriving = PLAINTEXT;
 
   constructor(security: ServerSecurity) {
-    const { tls, strangers } = security;
+    const { tls, strangers, protocolGate } = security;
     this.#security = security;
-    this.#gate = tls && new TlsGate({ ...tls, refusePlaintext: plaintextRefuser(tls.audience === "brokers" ? REMEDY_OF_BROKERS : REMEDY_OF_CLIENTS) });
+    if (tls !== undefined) {
+      const refuse = plaintextRefuser(tls.audience === "brokers" ? REMEDY_OF_BROKERS : REMEDY_OF_CLIENTS);
+      this.#gate = new TlsGate({ ...tls, refusePlaintext: protocolGate?.before(refuse) ?? refuse, refuseClient: protocolGate?.refuse });
+    }
     this.#unfinished = strangers && new UnfinishedRequests(strangers.clock, strangers.limits);
     this.#strangers = strangers?.limits.connections === undefined ? undefined : new StrangerConnections(strangers.limits.connections);
   }
@@ -67,12 +71,16 @@ export class ServerGuard {
    * handshake, and handshakes end in any order.
    */
   guard(server: Http2Server): void {
-    const { tls, strangers } = this.#security;
-    if (tls === undefined && strangers === undefined) return;
+    const { tls, strangers, protocolGate } = this.#security;
+    if (tls === undefined && strangers === undefined && protocolGate === undefined) return;
+    protocolGate?.guard(server);
     this.#gate?.guard(server);
     const listeners = server.listeners("stream");
     server.removeAllListeners("stream").on("stream", (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, flags: number, rawHeaders: string[] = []) => {
-      if (!this.#admits(stream, headers[":path"] ?? "", rawHeaders)) return;
+      const path = headers[":path"] ?? "";
+      if (!this.#admits(stream, path, rawHeaders)) return;
+      // A starting broker gets forwarded calls before it has added their services.
+      if (!this.#finishes.has(path) && headers[FORWARDED_KEY] === undefined && protocolGate?.refusesStream(stream, headers)) return;
       this.#arriving = (stream.session && this.#sessions.get(stream.session)) ?? PLAINTEXT;
       for (const listener of listeners) listener.call(server, stream, headers, flags);
     });
@@ -84,6 +92,7 @@ export class ServerGuard {
 
   close(): void {
     this.#gate?.close();
+    this.#security.protocolGate?.close();
   }
 
   #admits(stream: ServerHttp2Stream, path: string, rawHeaders: readonly string[]): boolean {

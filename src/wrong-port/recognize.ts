@@ -1,0 +1,45 @@
+import type { IncomingHttpHeaders } from "node:http2";
+
+/** What the first bytes of a connection show. Quire clients, brokers and RocketMQ clients all begin with `http2`. */
+export type Greeting = "http2" | "http" | "kafka" | "amqp" | "mqtt" | "tls";
+
+const GREETING_BYTES = 16;
+const TLS_START = 0x1603;
+const MQTT_CONNECT = 0x10;
+/** Metadata, SaslHandshake and ApiVersions. */
+const KAFKA_FIRST_KEYS = [3, 17, 18];
+
+export function greetingOf(bytes: Buffer): Greeting | undefined {
+  if (bytes.length < 8) return undefined;
+  const text = bytes.toString("latin1", 0, GREETING_BYTES);
+  if (text.startsWith("PRI * HT")) return "http2";
+  if (/^(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) \//.test(text)) return "http";
+  if (text.startsWith("AMQP")) return "amqp";
+  if (bytes[0] === MQTT_CONNECT && /MQTT|MQIsdp/.test(text)) return "mqtt";
+  if (bytes.readUInt16BE(0) === TLS_START) return "tls";
+  // A length below 64 KiB, the API key, and a version below 256.
+  return bytes.readUInt16BE(0) === 0 && KAFKA_FIRST_KEYS.includes(bytes.readUInt16BE(4)) && bytes[6] === 0 ? "kafka" : undefined;
+}
+
+/** Returns the name of the port that serves a request of HTTP/2, or undefined for an unknown gRPC service. */
+export function portFor({ ":path": path = "", "content-type": type = "" }: IncomingHttpHeaders): string | undefined {
+  if (!type.startsWith("application/grpc")) return "http";
+  if (path.startsWith("/quire.internal.")) return "peer";
+  if (path.startsWith("/quire.")) return "grpc";
+  return path.startsWith("/apache.rocketmq.") ? "rocketmq" : undefined;
+}
+
+const GREETINGS: Readonly<Record<string, readonly Greeting[]>> = {
+  grpc: ["http2"],
+  peer: ["http2"],
+  rocketmq: ["http2"],
+  http: ["http"],
+  "amqp-management": ["http"],
+  kafka: ["kafka"],
+  amqp: ["amqp"],
+  // A WebSocket begins with HTTP.
+  mqtt: ["mqtt", "http"],
+};
+
+/** A port that is missing from the table gets all its connections. */
+export const expects = (port: string, greeting: Greeting): boolean => GREETINGS[port]?.includes(greeting) ?? true;
