@@ -22,6 +22,7 @@ import { topicChoice } from "../../src/mirror/topic-choice.js";
 import { MemoryStore } from "../object-store/memory-store.js";
 import { MqttCluster } from "../support/mqtt/mqtt-cluster.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
+import { ShareClient } from "./kafka/share-groups/share-client.js";
 
 const topic = "history";
 const VALUES = Array.from({ length: 24 }, (_, at) => `${at} `.padEnd(128 * KIB, "x"));
@@ -81,6 +82,17 @@ test("a Kafka consumer gets the records that only the store has", async (t) => {
   await consumer.subscribe({ topic, fromBeginning: true });
   await consumer.run({ eachMessage: async ({ message }) => void bodies.push(message.value) });
   await assertArrive(bodies);
+});
+
+test("a Kafka share consumer gets them", async (t) => {
+  const member = new ShareClient({ brokers: cluster.brokers.kafkaAddresses, clock: systemClock }, topic);
+  t.after(() => member.kafka.close());
+  await member.configure("share.record.lock.duration.ms", "3600000");
+  await member.configure("share.auto.offset.reset", "earliest");
+  await until(async () => (await member.heartbeat(0)).assignment?.topicPartitions.length === 1);
+  await member.kafka.refresh();
+  const bodies = (await member.kafka.retrying(() => member.take(VALUES.length))).map((record) => record.replace(/^\d+:|#1$/g, ""));
+  await assertArrive(bodies.sort((a, b) => VALUES.indexOf(a) - VALUES.indexOf(b)));
 });
 
 test("an AMQP consumer gets them", async (t) => {

@@ -23,7 +23,7 @@ const RECEIPTS: readonly Pick<Receipt, "outcome" | "error">[] = [
 ];
 const UNACKNOWLEDGED = { outcome: "fail", delayMs: 1, error: "the session of the consumer has ended without an acknowledgement" } as const;
 
-export interface AcknowledgeTerms {
+interface AcknowledgeTerms {
   readonly worker: string;
   readonly lockMs: number;
   readonly mayRenew: boolean;

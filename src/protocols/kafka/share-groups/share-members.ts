@@ -7,7 +7,7 @@ import type { Routing } from "../../../routing/routing.js";
 import { refuse } from "../admin/refusal.js";
 import { coordinatorOf } from "./share-group.js";
 
-export interface ShareMember {
+interface ShareMember {
   readonly memberId: string;
   readonly rackId: string | null;
   readonly clientId: string;

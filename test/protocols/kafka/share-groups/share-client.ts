@@ -4,13 +4,12 @@ import { ShareAcknowledgeClient } from "../../../../src/protocols/kafka/client/g
 import { ShareFetchClient } from "../../../../src/protocols/kafka/client/generated/share-fetch.js";
 import { ShareGroupHeartbeatClient } from "../../../../src/protocols/kafka/client/generated/share-group-heartbeat.js";
 import { atCoordinator } from "../../../../src/protocols/kafka/client/group-offsets.js";
+import type { KafkaAccess } from "../../../../src/protocols/kafka/client/kafka-brokers.js";
 import { KafkaCluster } from "../../../../src/protocols/kafka/client/kafka-cluster.js";
 import { succeeded } from "../../../../src/protocols/kafka/client/kafka-error.js";
 import type { SaslLogin } from "../../../../src/protocols/kafka/client/sasl-login.js";
 import type { ClientCodec } from "../../../../src/protocols/kafka/protocol/api-codec.js";
 import { errorNameOf } from "../../../../src/protocols/kafka/protocol/error-codes.js";
-import { hostOf } from "../../../../src/testing/broker-configs.js";
-import type { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
 import { recordsOfKafkaBatch } from "../../../support/kafka-records.js";
 
 export const Type = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const;
@@ -22,8 +21,12 @@ export class ShareClient {
   epoch = 0;
   readonly #ids: { readonly groupId: string; readonly memberId: string };
 
-  constructor(cluster: MemoryCluster, groupId: string, { memberId = "one", login }: { readonly memberId?: string; readonly login?: SaslLogin } = {}) {
-    this.kafka = new KafkaCluster({ ...cluster.startClient(), brokers: [`${hostOf(1)}:9092`], tls: undefined, login, clientId: "test", timeoutMs: 60_000 });
+  constructor(
+    access: Pick<KafkaAccess, "brokers" | "clock" | "connectSocket">,
+    groupId: string,
+    { memberId = "one", login }: { readonly memberId?: string; readonly login?: SaslLogin } = {},
+  ) {
+    this.kafka = new KafkaCluster({ ...access, tls: undefined, login, clientId: "test", timeoutMs: 60_000 });
     this.#ids = { groupId, memberId };
   }
 
@@ -81,7 +84,7 @@ export class ShareClient {
   async take(count: number): Promise<string[]> {
     const found: string[] = [];
     for (let fetches = 0; found.length < count; fetches++) {
-      assert.ok(fetches < count + 2, `only these records have arrived: ${found}`);
+      assert.ok(fetches < count + 12, `only these records have arrived: ${found}`);
       found.push(...(await this.fetch({ maxRecords: count - found.length, maxWaitMs: 5_000 })));
     }
     return found;

@@ -14,12 +14,14 @@ import { ShareGroupDescribeClient } from "../../../../src/protocols/kafka/client
 import { commitGroupOffsets } from "../../../../src/protocols/kafka/client/group-offsets.js";
 import { succeeded } from "../../../../src/protocols/kafka/client/kafka-error.js";
 import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.js";
-import { brokerConfigs } from "../../../../src/testing/broker-configs.js";
+import { brokerConfigs, hostOf } from "../../../../src/testing/broker-configs.js";
 import { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
 import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.js";
 import { ShareClient, Type } from "./share-client.js";
 
 const DATE_MS = 1_000_000_000;
+
+const accessTo = (memory: MemoryCluster) => ({ ...memory.startClient(), brokers: [`${hostOf(1)}:9092`] });
 
 const produce = (client: ShareClient, name: string, records: Buffer, transactionalId: string | null = null) =>
   client.ask(ProduceClient, { transactionalId, acks: -1, timeoutMs: 5_000, topicData: [{ name, partitionData: [{ index: 0, records }] }] });
@@ -49,9 +51,9 @@ async function given(name: string, values: string, { start = "earliest", partiti
   const topic = quire.topic(name, { serializer: text });
   await topic.create({ partitions });
   await Promise.all([...values].map((value) => topic.send(value, { partition: 0 })));
-  const one = new ShareClient(cluster, name);
+  const one = new ShareClient(accessTo(cluster), name);
   assert.equal(await one.configure("share.auto.offset.reset", start), "NONE");
-  return { topic, one, other: new ShareClient(cluster, name, { memberId: "other" }) };
+  return { topic, one, other: new ShareClient(accessTo(cluster), name, { memberId: "other" }) };
 }
 
 test("a released record returns until the delivery limit, and then joins the rejected ones as a dead letter", async () => {
@@ -113,6 +115,18 @@ test("a member gets single records of compressed batches, delayed ones when due,
   assert.deepEqual(await one.take(1), ["1:late#1"]);
 });
 
+test("a member gets the records that compaction has left, within the limits of its queue group", async () => {
+  const topic = quire.topic("compacted", { serializer: text });
+  await topic.create({ partitions: 1, settings: { cleanup: "compact" } });
+  await Promise.all([..."abcbb"].map((key) => topic.send(key, { key })));
+  await cluster.clock.advance("30d");
+  await topic.queue("compacted").create({ limits: { concurrency: 2 } });
+  const one = await new ShareClient(accessTo(cluster), "compacted").join();
+  assert.deepEqual([await one.take(2), await one.fetch()], [["0:a#1", "2:c#1"], []]);
+  assert.equal(await one.acknowledge([0, 2], Type.accept, Type.gap, Type.accept), "NONE");
+  assert.deepEqual(await one.take(1), ["4:b#1"]);
+});
+
 test("a group can begin at an age, and its members get added partitions", async () => {
   const { topic, one, other } = await given("age", "a", { start: "by_duration:PT30M" });
   for (const wrong of ["first", "by_duration:P", "by_duration:1h"]) assert.equal(await one.configure("share.auto.offset.reset", wrong), "INVALID_CONFIG");
@@ -132,7 +146,7 @@ test("a user needs permissions, obeys its quota, and cannot act as the member of
   await quire.security.createUser(login.user, { password: login.password });
   await quire.security.setQuota({ user: login.user, recordsOutPerSecond: 2 });
   await quire.security.changeRules({ add: [rule("group")] });
-  const ann = new ShareClient(cluster, "guarded", { login });
+  const ann = new ShareClient(accessTo(cluster), "guarded", { login });
   assert.equal((await ann.heartbeat(0)).errorCode, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   await quire.security.changeRules({ add: [rule("topic")] });
   assert.equal(await ann.configure("share.delivery.count.limit", "1"), "GROUP_AUTHORIZATION_FAILED");
@@ -181,7 +195,7 @@ test("the next leader knows the acknowledgements, locks and delivery counts", as
   await cluster.start();
   const topic = (await cluster.connect()).topic("jobs", { serializer: text });
   await topic.create({ partitions: 1, replicas: 3 });
-  const one = await new ShareClient(cluster, "jobs").join();
+  const one = await new ShareClient(accessTo(cluster), "jobs").join();
   await topic.sendAll([..."abc"]);
   const leader = (await topic.describe()).partitionStates[0]?.leader ?? assert.fail();
   await one.take(3);
