@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { MIB } from "../../src/base/limits.js";
 import { amqpTargets } from "./amqp-targets.js";
 import { backupTargets } from "./backup-targets.js";
+import { clusterFileTargets } from "./cluster-file-targets.js";
 import { filterTargets } from "./filter-targets.js";
 import { kafkaBatchTargets } from "./kafka-batch-targets.js";
 import { kafkaTargets } from "./kafka-targets.js";
@@ -42,6 +43,7 @@ for (const target of [
   ...schemaTargets,
   ...filterTargets,
   ...testingTargets,
+  ...clusterFileTargets,
   ...kafkaTargets,
   ...kafkaBatchTargets,
   ...amqpTargets,
