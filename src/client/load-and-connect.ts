@@ -1,8 +1,14 @@
 import type { ConnectOptions } from "./options/connect-options.js";
 import type { Quire } from "./quire.js";
 
+/** `ConnectOptions.brokers` stays a list, because programs read it. */
+type Addresses = string | readonly string[];
+type LooseOptions = Omit<ConnectOptions, "brokers"> & { readonly brokers: Addresses };
+
+/** Takes `brokers` as one string with commas, such as the value of a variable. */
+export function connect(options: LooseOptions & { readonly brokers: string }): Promise<Quire>;
 /** Short for `connect({ ...options, brokers })`: `connect("localhost:9701")`. */
-export function connect(brokers: ConnectOptions["brokers"], options?: Omit<ConnectOptions, "brokers">): Promise<Quire>;
+export function connect(brokers: Addresses, options?: Omit<ConnectOptions, "brokers">): Promise<Quire>;
 /**
  * Connects to a cluster. Resolves when a broker has sent the cluster metadata. An open client keeps the process alive until it is closed. The first call also
  * loads gRPC and most of the client, so that a program that imports the package and never connects does not pay for them.
@@ -13,13 +19,13 @@ export function connect(brokers: ConnectOptions["brokers"], options?: Omit<Conne
  * is the port of another protocol
  */
 export function connect(options: ConnectOptions): Promise<Quire>;
-export async function connect(first: ConnectOptions | ConnectOptions["brokers"], others?: Omit<ConnectOptions, "brokers">): Promise<Quire> {
-  const given = snapshotOf(isAddresses(first) ? { ...others, brokers: first } : first);
+export async function connect(first: LooseOptions | Addresses, others?: Omit<ConnectOptions, "brokers">): Promise<Quire> {
+  const given = snapshotOf((isAddresses(first) ? { ...others, brokers: first } : first) as ConnectOptions);
   const client = await import("./client-bundle.js");
   return await client.connect(given);
 }
 
-const isAddresses = (value: unknown): value is ConnectOptions["brokers"] => typeof value === "string" || Array.isArray(value);
+const isAddresses = (value: unknown): value is Addresses => typeof value === "string" || Array.isArray(value);
 
 /** A program may change its options for the next client while this one loads. Other values than plain objects are left to the checks. */
 function snapshotOf(options: ConnectOptions): ConnectOptions {

@@ -30,7 +30,7 @@ export interface ChosenCluster extends ProfileSettings {
 }
 
 /** Plain data, which the benchmark can pass to its workers. */
-export type ClusterOptions = Pick<ChosenCluster, "brokers"> & Pick<ConnectOptions, "direct" | keyof SecurityOptions>;
+export type ClusterOptions = Pick<ConnectOptions, "brokers" | "direct" | keyof SecurityOptions>;
 
 /** @throws QuireError INVALID_SETTING for an empty text, which is usually an unset shell variable: the default may be another cluster */
 export const givenBrokers = (flags: ClusterFlags, environment: NodeJS.ProcessEnv): string[] | undefined => {

@@ -86,10 +86,10 @@ type NumberOptions = { readonly [Name in keyof typeof NUMBERS]: number };
 /** The options of `connect`. Only `brokers` is required. */
 export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions {
   /**
-   * The addresses of 1 to 100 brokers, as a list or in one string with commas: `host:port`, a host with the default port 9701, or a URL such as
+   * The addresses of 1 to 100 brokers: `host:port`, a host with the default port 9701, or a URL such as
    * `grpcs://host:port`. The client learns the addresses of all other brokers from these.
    */
-  readonly brokers: string | readonly string[];
+  readonly brokers: readonly string[];
   /**
    * Whether the client connects to each broker at its advertised address. With `false`, it connects only to the addresses in `brokers`, such as a load balancer
    * or a forwarded port, and the brokers pass its calls on to each other. That costs a further hop, and needs feature level 9. Default: true.
@@ -137,9 +137,7 @@ export interface ConnectOptions extends Partial<NumberOptions>, SecurityOptions 
 }
 
 /** The options of `connect` after `resolveOptions` has added the defaults. */
-export type ClientOptions = Required<Omit<ConnectOptions, "brokers" | "signal" | keyof SecurityOptions>> & {
-  readonly brokers: readonly string[];
-} & ResolvedSecurity;
+export type ClientOptions = Required<Omit<ConnectOptions, "signal" | keyof SecurityOptions>> & ResolvedSecurity;
 
 const CONNECT_NAMES = [
   "brokers",

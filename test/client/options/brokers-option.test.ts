@@ -10,7 +10,7 @@ test("hosts, lists in one string, IPv6 and URLs become host:port", () => {
     ["::1,[fd00::2],[::1]:9702,fd00::1234", "[::1]:9701 [fd00::2]:9701 [::1]:9702 [fd00::1234]:9701"],
     ["quire://a,HTTP://b:2/,grpc://[::1]:3,https://c", "a:9701 b:2 [::1]:3 c:443"],
   ] as const) {
-    assert.equal(resolveOptions({ brokers }).brokers.join(" "), expected);
+    assert.equal(resolveOptions({ brokers: [brokers].flat() }).brokers.join(" "), expected);
   }
 });
 
@@ -24,12 +24,12 @@ test("an unclear address is refused with the remedy, and without its secrets", (
     ["quire://ada:secret,x@a", /^(?!.*secret).*without credentials/],
     ["quire://a?token=secret", /^(?!.*secret)/],
   ] as const) {
-    assert.throws(() => resolveOptions({ brokers }), { reason: "INVALID_SETTING", message });
+    assert.throws(() => resolveOptions({ brokers: [brokers].flat() }), { reason: "INVALID_SETTING", message });
   }
 });
 
 test("a URL that asks for TLS never leads to a connection without it", () => {
-  assert.ok(resolveOptions({ brokers: "a,grpcs://b" }).tls);
-  assert.ok(!resolveOptions({ brokers: "grpc://b" }).tls);
-  assert.throws(() => resolveOptions({ brokers: "https://b", tls: false }), /asks for TLS/);
+  assert.ok(resolveOptions({ brokers: ["a,grpcs://b"] }).tls);
+  assert.ok(!resolveOptions({ brokers: ["grpc://b"] }).tls);
+  assert.throws(() => resolveOptions({ brokers: ["https://b"], tls: false }), /asks for TLS/);
 });
