@@ -48,15 +48,16 @@ function anonymous({ config: { mqtt, auth, security } }: Resolved): string[] {
 }
 
 function jwt({ config }: Resolved): string[] {
-  const { issuer, audience, keysUrl } = config.jwt;
+  const { issuer, audience, keysUrl, clientId, clientSecretFile } = config.jwt;
   if (issuer === "") {
-    const needless = (["audience", "keysUrl"] as const).filter((name) => config.jwt[name] !== "");
+    const needless = (["audience", "keysUrl", "clientId", "clientSecretFile"] as const).filter((name) => config.jwt[name] !== "");
     return needless.map((name) => `jwt.${name} is set, but no JWT is accepted without jwt.issuer; set it to the URL of the provider`);
   }
   return [
     ...(audience === ""
       ? ["jwt.issuer is set without jwt.audience, so JWTs for any other program would log in; set jwt.audience to Quire's name at the provider"]
       : []),
+    ...(clientSecretFile !== "" && clientId === "" ? ["jwt.clientSecretFile is set without jwt.clientId; set it to the console's id at the provider"] : []),
     ...urlProblems("jwt.issuer", issuer),
     ...(keysUrl === "" ? [] : urlProblems("jwt.keysUrl", keysUrl)),
   ];

@@ -198,6 +198,9 @@ export const settings = {
     of: ["unknown", "none"],
     doc: "What a JWT without `jwt.rolesClaim` means. unknown: the user may have any role, so the denials of all roles apply. none: the user has no role; use it only if the provider always sends the roles that a user has.",
   }),
+  "jwt.clientId": text({ default: "", lengthMax: 2_048, doc: "Client id of the console at the provider. With it, the console offers a login by redirect." }),
+  "jwt.clientSecretFile": file("File with the secret of `jwt.clientId`, if the provider requires one."),
+  "jwt.scopes": text({ default: "profile email", lengthMax: 2_048, doc: "Scopes that the console requests besides `openid`, separated by spaces." }),
   "audit.file": file("File to which the audit log is appended. Without it, the lines are part of the broker's log while `auth.mode` is not off."),
   "security.required": yesOrNo({ default: false, doc: "Whether the broker refuses to start without required TLS and required logins." }),
 

@@ -91,10 +91,11 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
   }
 }
 
-const securityOf = ({ auth, http, tls }: Config): ConsoleSecurity => ({
+const securityOf = ({ auth, http, jwt, tls }: Config): ConsoleSecurity => ({
   authMode: auth.mode,
   allowPlaintext: auth.allowPlaintext,
   openMetrics: http.openMetrics,
+  ...(jwt.clientId !== "" && { openId: jwt }),
   ...(tls.certFile !== "" && { brokerTls: { mode: tls.mode, caFile: tls.caFile } }),
 });
 

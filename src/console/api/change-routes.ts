@@ -5,10 +5,10 @@ import type { CreateTopicOptions, Quire, ResetGroupOptions, ResetPartition, Topi
 import { Fields, given } from "./fields.js";
 import type { ResetAnswer } from "./messages.js";
 import { kafkaGroupOf } from "./read-routes.js";
-import type { Route } from "./routes.js";
+import { changeRoute, type Route } from "./routes.js";
 
-const UPDATE_FIELDS = ["partitions", "writeQuorum", "readQuorum", "settings"] as const;
-const CREATE_FIELDS = [...UPDATE_FIELDS, "name", "replicas", "validateOnly", "ifNotExists"] as const;
+const UPDATE_FIELDS = ["partitions", "replicas", "writeQuorum", "readQuorum", "settings"] as const;
+const CREATE_FIELDS = [...UPDATE_FIELDS, "name", "validateOnly", "ifNotExists"] as const;
 const TOPICS_PER_RESET = 1_000;
 
 /** The requests that change topics and groups. */
@@ -36,6 +36,10 @@ export const changeRoutes: readonly Route[] = [
       await quire.topic(topic).trim(fields.required("partition", partition), fields.required("beforeOffset", beforeOffset));
     },
   },
+  changeRoute("/topics/:topic/trim-all", [], async (quire, _, request) => {
+    const topic = quire.topic(request.topic);
+    await Promise.all([...(await topic.offsets("latest"))].map(([partition, offset]) => topic.trim(partition, offset)));
+  }),
   {
     kind: "change",
     path: "/topics/:topic/move-leader",
@@ -66,8 +70,8 @@ export const changeRoutes: readonly Route[] = [
 ];
 
 function createTopic(quire: Quire, fields: Fields) {
-  const [replicas, validateOnly, ifNotExists] = [fields.wholeNumber("replicas"), fields.flag("validateOnly"), fields.flag("ifNotExists")];
-  const options: CreateTopicOptions = { ...updateOptions(fields), ...given({ replicas, validateOnly, ifNotExists }) };
+  const [validateOnly, ifNotExists] = [fields.flag("validateOnly"), fields.flag("ifNotExists")];
+  const options: CreateTopicOptions = { ...updateOptions(fields), ...given({ validateOnly, ifNotExists }) };
   return quire.topic(fields.required("name", fields.text("name"))).create(options);
 }
 
@@ -75,6 +79,7 @@ function updateOptions(fields: Fields): UpdateTopicOptions {
   const [partitions, writeQuorum, readQuorum] = [fields.wholeNumber("partitions"), fields.wholeNumber("writeQuorum"), fields.wholeNumber("readQuorum")];
   return given({
     partitions,
+    replicas: fields.wholeNumber("replicas"),
     writeQuorum,
     readQuorum,
     settings: settingsOf(fields.object("settings", [...NUMBER_SETTINGS, "flush", "cleanup", "tiered", "timestampType"])),

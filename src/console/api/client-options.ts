@@ -24,6 +24,8 @@ export function clientOptions(brokers: readonly string[], { brokerTls, allowPlai
     clientId: "console",
     readAheadBytes: READ_AHEAD_BYTES,
     ...(usesTls && { tls: brokerTls.caFile === "" ? true : { caFile: brokerTls.caFile } }),
+    // An anonymous visitor sends secrets too, when it creates the first users.
+    ...(allowPlaintext && { allowPlaintext }),
     // Brokers see only the address of the console. The client id brings that of the browser into their audit log.
     ...(login !== undefined && { ...login.credentials, allowPlaintext, clientId: `console-${login.address}` }),
   };

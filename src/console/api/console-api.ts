@@ -6,6 +6,7 @@ import { systemClock, systemRandom } from "../../base/system-ports.js";
 import { type ConnectOptions, connect, type Quire } from "../../client/index.js";
 import { type ConsoleSecurity, NO_SECURITY } from "../console-security.js";
 import type { Playground } from "../playground.js";
+import { accessRoutes } from "./access-routes.js";
 import { amqpRoutes } from "./amqp-routes.js";
 import { errorAnswer, HttpError } from "./api-error.js";
 import { changeRoutes } from "./change-routes.js";
@@ -13,10 +14,11 @@ import { clientOptions, type Login } from "./client-options.js";
 import { connectionRoutes } from "./connection-routes.js";
 import { jobRoutes } from "./job-routes.js";
 import { sendJson, toJson } from "./json-answer.js";
-import { addressOf } from "./login/browser-connection.js";
+import { addressOf, maySendSecrets, NEEDS_HTTPS } from "./login/browser-connection.js";
 import { Scrapers } from "./login/scrapers.js";
 import { Visitors } from "./login/visitors.js";
 import { mqttRoutes } from "./mqtt-routes.js";
+import { operationRoutes } from "./operation-routes.js";
 import { playgroundRoutes } from "./playground/playground-routes.js";
 import { queueRoutes } from "./queue-routes.js";
 import { readRoutes } from "./read-routes.js";
@@ -25,6 +27,7 @@ import { readJsonBody } from "./request-body.js";
 import { RequestMemory } from "./request-memory.js";
 import { findRoute, type Route } from "./routes.js";
 import { scheduleRoutes } from "./schedule-routes.js";
+import { schemaRoutes } from "./schema-routes.js";
 import { searchRoute } from "./search/search-route.js";
 import { SharedReads } from "./shared-reads.js";
 import { transactionRoutes } from "./transaction-routes.js";
@@ -76,6 +79,8 @@ class ClusterConsoleApi implements ConsoleApi {
   readonly #reads = new SharedReads();
   readonly #memory = new RequestMemory();
   readonly #routes: readonly Route[];
+  /** Part of the key of a shared read, so that a list that is requested after a change shows it. */
+  #changeCount = 0;
 
   constructor(options: ConsoleApiOptions, { connect, clock }: ConsoleApiParts) {
     this.#options = options;
@@ -95,6 +100,9 @@ class ClusterConsoleApi implements ConsoleApi {
       ...connectionRoutes,
       ...amqpRoutes,
       ...mqttRoutes,
+      ...accessRoutes,
+      ...schemaRoutes,
+      ...operationRoutes,
       ...(options.playground === undefined ? [] : playgroundRoutes(options.playground, clock)),
     ];
   }
@@ -138,6 +146,10 @@ class ClusterConsoleApi implements ConsoleApi {
       case "POST /api/login":
         await this.#visitors.logIn(request, response);
         return sendJson(response, 200, "{}");
+      case "POST /api/login/redirect":
+        return sendJson(response, 200, toJson(await this.#visitors.beginRedirect(request, response)));
+      case "POST /api/login/callback":
+        return sendJson(response, 200, toJson(await this.#visitors.finishRedirect(request, response)));
       case "POST /api/logout":
         await this.#visitors.logOut(request, response);
         return sendJson(response, 200, "{}");
@@ -158,14 +170,18 @@ class ClusterConsoleApi implements ConsoleApi {
     const bodyBytes = isChange ? Number(request.headers["content-length"] ?? 0) : 0;
     this.#memory.reserve((route.memoryBytes ?? 0) + BODY_COPIES * bodyBytes, response);
     const body = bodyBytes === 0 ? undefined : await readJsonBody(request);
+    if (route.carriesSecret?.(body) && !maySendSecrets(request, this.#options.security ?? NO_SECURITY)) throw new HttpError(403, NEEDS_HTTPS);
     const common = { ...values, query: url.searchParams, body, signal: visitor.signal };
     switch (route.kind) {
       case "read": {
         const read = () => visitor.use(async (quire) => Buffer.from(toJson(await route.run(quire, common))));
-        return sendJson(response, 200, await this.#reads.read(`${visitor.key} ${url.pathname}${url.search}`, read));
+        return sendJson(response, 200, await this.#reads.read(`${visitor.key} ${this.#changeCount} ${url.pathname}${url.search}`, read));
       }
-      case "change":
-        return sendJson(response, 200, toJson((await visitor.use((quire) => route.run(quire, common))) ?? {}));
+      case "change": {
+        const answer = await visitor.use((quire) => route.run(quire, common));
+        this.#changeCount += 1;
+        return sendJson(response, 200, toJson(answer ?? {}));
+      }
       case "stream":
       case "stream-change": {
         const signal = closedSignal(response, visitor.signal);

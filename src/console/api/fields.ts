@@ -58,6 +58,10 @@ export class Fields {
     return this.#read(name, "use text", (value) => (typeof value === "string" ? value : undefined));
   }
 
+  requiredText(name: string): string {
+    return this.required(name, this.text(name));
+  }
+
   flag(name: string): boolean | undefined {
     const parsed = (value: unknown): unknown => (this.#areNumbersText && (value === "true" || value === "false") ? value === "true" : value);
     return this.#read(name, "use true or false", (value) => (typeof parsed(value) === "boolean" ? parsed(value) === true : undefined));

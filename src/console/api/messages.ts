@@ -5,6 +5,7 @@
  * | --- | --- |
  * | `GET /session` | `SessionAnswer` |
  * | `POST /login` with `LoginRequest`, `POST /logout` | `{}`, and the session's cookie |
+ * | `POST /login/redirect` with `{ path }`, `POST /login/callback` with the `{ query }` of the provider's redirect | `RedirectAnswer`, and a cookie |
  * | `GET /cluster` | `ClusterAnswer` |
  * | `GET /topics?contains=&order=&after=&pageSize=` | `StatisticsPage<TopicStatistics>` |
  * | `GET /topics/:topic` | `TopicAnswer` |
@@ -47,17 +48,28 @@
  * | `POST /transactions/:transaction/abort` | `AbortAnswer` |
  * | `POST /topics/:topic/half-messages/:transaction/commit`, `…/discard` | `{}` |
  * | `POST /connections/:connection/close` | `{}` |
+ * | `GET /users?contains=&after=&pageSize=` (also `/tokens`, `/rules`, `/quotas`, `/schemas`) | a page of `ListedUser`, `ListedToken`, `AccessRule`, `Quota`, `SubjectDescription` |
+ * | `POST /users` (also `/update`, `/delete`) with `name` and the client's options | `UserDescription` of the client, or `{}` |
+ * | `POST /tokens` with `CreateTokenOptions`, `POST /tokens/delete` with `{ user, id }` | `CreatedToken` of the client, `{}` |
+ * | `POST /rules` with `{ add, remove }`; `POST /quotas` with `Quota` and `isNew`, which deletes a quota without limits | `{ added, removed }`; `{}` |
+ * | `GET /schema?subject=&version=`, `POST /schemas/update` with `{ subject, compatibility }` | `SchemaAnswer`, `{}` |
+ * | `POST /schemas`, `POST /schemas/check` with `subject` and `SchemaSource` | `RegisteredSchema` and `SubjectReport` of the client |
+ * | `GET /moves`; `GET /cluster/rebalance-plan`, `GET /brokers/:nodeId/replace-plan?successor=` | `MoveList`; `MovePlan` of the client |
+ * | `POST /moves` with `{ moves }`, `POST /brokers/:nodeId/drain` (also `/resume`, and `/replace` with `{ successor }`), `POST /topics/:topic/trim-all` | `{}` |
+ * | `POST /cluster/upgrade` | `{ level }` |
+ * | `POST /mqtt/map` with `{ filter, topic }`, `POST /mqtt/unmap` with `{ filter }`; `GET /mqtt/payload?name=` | `MqttMappings`; the bytes, as a download |
  * | `GET /playground`, `POST /playground/brokers/:nodeId` with `{ action }` | `PlaygroundAnswer`; 404 unless `quire dev` serves the console |
  * | `POST /playground/acknowledgements` | lines of `Acknowledgement`, while the request is open |
  *
  * The server refuses every `POST` with 403 if it comes from another site or lacks the header `Content-Type: application/json`. A read-only console accepts only
- * login and logout. All requests but the first three get 401 if their session has ended, or if they have none and `auth.mode` is required.
+ * login and logout. All requests but the first five get 401 if their session has ended, or if they have none and `auth.mode` is required.
  */
 
-import type { AccessRule } from "../../base/access/access.js";
+import type { AccessRule, CredentialKind } from "../../base/access/access.js";
 import type {
   AmqpObjects,
   ClusterStatistics,
+  Compatibility,
   FlowDescription,
   HalfMessage,
   JobDescription,
@@ -67,7 +79,10 @@ import type {
   MqttMessage,
   PartitionStatistics,
   ScheduleDescription,
+  SchemaVersion,
+  TokenDescription,
   TopicDescription,
+  UserDescription,
 } from "../../client/index.js";
 import type { ConsoleSecurity } from "../console-security.js";
 import type { PlaygroundAction, PlaygroundBroker } from "../playground.js";
@@ -92,7 +107,28 @@ export interface SessionAnswer {
   /** The user of an active session. */
   readonly user?: string;
   /** The rights of that user. Absent while the cluster does not answer. */
-  readonly rights?: { readonly unrestricted: boolean; readonly rules: readonly AccessRule[] };
+  readonly rights?: { readonly unrestricted: boolean; readonly rules: readonly AccessRule[]; readonly credential?: CredentialKind | undefined };
+  /** The host of the OpenID Connect provider, if the console can redirect to it. */
+  readonly provider?: string;
+}
+
+export interface RedirectAnswer {
+  /** The address that the browser opens next. */
+  readonly location: string;
+}
+
+export interface ListedUser extends Omit<UserDescription, "tokens"> {
+  /** The number of API tokens and access keys. */
+  readonly tokens: number;
+}
+
+export interface ListedToken extends TokenDescription {
+  readonly user: string;
+}
+
+export interface SchemaAnswer extends SchemaVersion {
+  readonly compatibility: Compatibility;
+  readonly latestVersion: number;
 }
 
 export interface ClusterAnswer extends ClusterStatistics {

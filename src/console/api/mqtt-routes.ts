@@ -7,10 +7,10 @@ import { dataOf, LIST_PREVIEW_BYTES, WHOLE_PREVIEW_BYTES } from "./data.js";
 import { Fields } from "./fields.js";
 import type { CountAnswer, MqttClientAnswer, MqttRetainedAnswer, ShownMqttMessage } from "./messages.js";
 import { PAGE_FIELDS, pageOf } from "./read-routes.js";
-import type { Route } from "./routes.js";
+import { sendDownload } from "./record-routes.js";
+import { changeRoute, type Route } from "./routes.js";
 
-const textOf = (fields: Fields, name: string): string => fields.required(name, fields.text(name));
-const parameter = (query: URLSearchParams, name: string): string => textOf(Fields.ofQuery(query, [name]), name);
+const parameter = (query: URLSearchParams, name: string): string => Fields.ofQuery(query, [name]).requiredText(name);
 const listOf = (fields: Fields) => ({ ...pageOf(fields), order: fields.oneOf("order", MQTT_ORDERS) });
 
 function shownMessage({ payload, correlationData, ...rest }: MqttMessage): ShownMqttMessage {
@@ -61,16 +61,30 @@ export const mqttRoutes: readonly Route[] = [
     },
   },
   {
+    kind: "stream",
+    path: "/mqtt/payload",
+    memoryBytes: limits.largeBatchBytes,
+    async run(quire, { query, response, signal }) {
+      const message = await quire.mqtt().retainedMessage(parameter(query, "name"), { signal });
+      if (message?.payload === undefined) throw new HttpError(404, "this name has no retained message that you may read");
+      sendDownload(response, "payload.bin", message.payload);
+    },
+  },
+  changeRoute("/mqtt/map", ["filter", "topic"], (quire, fields) => quire.mqtt().map(fields.requiredText("filter"), fields.requiredText("topic"))),
+  changeRoute("/mqtt/unmap", ["filter"], (quire, fields) => quire.mqtt().unmap(fields.requiredText("filter"))),
+  {
     kind: "change",
     path: "/mqtt/delete-session",
     async run(quire, { body }) {
-      await quire.mqtt().deleteSession(textOf(Fields.ofBody(body, ["id"]), "id"));
+      await quire.mqtt().deleteSession(Fields.ofBody(body, ["id"]).requiredText("id"));
       return {};
     },
   },
   {
     kind: "change",
     path: "/mqtt/delete-retained",
-    run: async (quire, { body }): Promise<CountAnswer> => ({ count: await quire.mqtt().deleteRetained(textOf(Fields.ofBody(body, ["filter"]), "filter")) }),
+    run: async (quire, { body }): Promise<CountAnswer> => ({
+      count: await quire.mqtt().deleteRetained(Fields.ofBody(body, ["filter"]).requiredText("filter")),
+    }),
   },
 ];

@@ -66,7 +66,7 @@ async function readRecord(quire: Quire, at: PathValues, clock: Clock, signal: Ab
 }
 
 /** Sends bytes as a file, which no browser opens as a page. Names of topics have no characters that end the name of a file. */
-function sendDownload(response: ServerResponse, fileName: string, content: Buffer): void {
+export function sendDownload(response: ServerResponse, fileName: string, content: Buffer): void {
   response.writeHead(200, {
     "content-type": "application/octet-stream",
     "content-length": content.length,

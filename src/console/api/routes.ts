@@ -1,7 +1,7 @@
 import type { ServerResponse } from "node:http";
 import type { Quire } from "../../client/index.js";
 import { HttpError } from "./api-error.js";
-import { refuseField } from "./fields.js";
+import { Fields, refuseField } from "./fields.js";
 
 /** The variable parts of a path. Those that a route lacks are empty or 0. */
 export interface PathValues {
@@ -39,11 +39,20 @@ export type Route = {
   readonly path: string;
   /** The memory that the answer may need, if it is large. */
   readonly memoryBytes?: number;
+  /** Whether the request or its answer has a password or a token, and therefore needs HTTPS like a login. */
+  readonly carriesSecret?: (body: unknown) => boolean;
 } & (
   | { readonly kind: "read" | "change"; run(quire: Quire, request: ApiRequest): Promise<unknown> }
   | { readonly kind: "stream" | "stream-change"; run(quire: Quire, request: StreamRequest): Promise<void> }
   | { readonly kind: "local-read" | "local-change"; run(request: ApiRequest): Promise<unknown> }
 );
+
+/** A change whose body has the `known` fields. */
+export const changeRoute = (path: string, known: readonly string[], run: (quire: Quire, fields: Fields, request: ApiRequest) => Promise<unknown>): Route => ({
+  kind: "change",
+  path,
+  run: (quire, request) => run(quire, Fields.ofBody(request.body, known), request),
+});
 
 const NO_VALUES: PathValues = { topic: "", group: "", schedule: "", transaction: "", connection: "", partition: 0, offset: 0, nodeId: 0 };
 const isNumber = (name: string): boolean => typeof NO_VALUES[name as keyof PathValues] === "number";

@@ -56,6 +56,7 @@ export interface ConsoleServer {
 }
 
 const WEB_FOLDER = fileURLToPath(new URL("../web", import.meta.url));
+const SESSION_PATHS = ["/api/login", "/api/login/redirect", "/api/login/callback", "/api/logout"];
 const CONNECTIONS_MAX = 256;
 /** The time limits for the headers of a request, and for the whole request. */
 const TIMEOUTS: ConsoleTimeouts = { headersMs: 10_000, requestMs: 60_000 };
@@ -121,7 +122,7 @@ function answerer({ listen, hosts, readOnly, security = NO_SECURITY, broker, web
     const isRead = method === "GET" || method === "HEAD";
     const probe = Object.hasOwn(probes, path) ? probes[path] : undefined;
     const isForApi = path.startsWith("/api/");
-    const refusal = refusalOf({ method, isForApi, isForSession: path === "/api/login" || path === "/api/logout", headers }, rules);
+    const refusal = refusalOf({ method, isForApi, isForSession: SESSION_PATHS.includes(path), headers }, rules);
     // Monitoring systems call a broker by any host name. Browsers do so only after DNS rebinding, and they always send the header `Accept-Language`.
     const isFromMonitoring = probe !== undefined && isRead && (path !== "/metrics" || headers["accept-language"] === undefined);
     if (refusal !== undefined && !isFromMonitoring) return sendProblem(response, refusal);

@@ -2,7 +2,10 @@ import { createHash } from "node:crypto";
 import { HttpError } from "../api-error.js";
 
 /** The credentials of a person or a monitoring system, as options of `connect`. */
-export type Credentials = { readonly user: string; readonly password: string } | { readonly token: string } | { readonly jwt: string };
+export type Credentials =
+  | { readonly user: string; readonly password: string }
+  | { readonly token: string }
+  | { readonly jwt: string | (() => Promise<string>) };
 
 const API_TOKEN_PREFIX = "quire_";
 /** The syntax of RFC 6750. */

@@ -3,6 +3,7 @@ import { type Caller, type Quire, QuireError, type Reason } from "../../../clien
 import { HttpError } from "../api-error.js";
 import type { Login } from "../client-options.js";
 import { SharedClient } from "../shared-client.js";
+import type { Credentials } from "./credentials.js";
 import { LoginThrottle } from "./login-throttle.js";
 
 /** Each check needs a client, and a password costs a broker some processor time. */
@@ -19,6 +20,12 @@ export interface LoginCheckOptions {
   readonly idleMs: number;
   /** Throws if a user with valid credentials is refused nevertheless. */
   readonly admit?: (caller: Caller) => void;
+}
+
+export interface LoginAttempt {
+  /** A function gets them from the OpenID Connect provider. It runs within the limits of logins, which therefore protect the provider too. */
+  readonly credentials: Credentials | (() => Promise<Credentials>);
+  readonly address: string;
 }
 
 export interface CheckedLogin {
@@ -45,22 +52,23 @@ export class LoginCheck {
   }
 
   /** @throws HttpError 429 after too many failures of the address, 503; QuireError if the cluster refuses the credentials or does not answer */
-  async check(login: Login): Promise<CheckedLogin> {
+  async check({ credentials, address }: LoginAttempt): Promise<CheckedLogin> {
     const { connect, clock, logger, idleMs, admit } = this.#options;
-    const { address } = login;
     if (this.#checks >= CHECKS_MAX) throw new HttpError(503, `${CHECKS_MAX} logins are under way; try again in a moment`);
     const waitSeconds = Math.ceil(this.#throttle.attempt(address) / 1_000);
     if (waitSeconds > 0) throw new HttpError(429, `too many logins from ${address} have failed; try again in ${waitSeconds} s`);
-    const client = new SharedClient(() => connect(login), clock, idleMs);
+    let client: SharedClient | undefined;
     this.#checks += 1;
     try {
+      const login = { address, credentials: typeof credentials === "function" ? await credentials() : credentials };
+      client = new SharedClient(() => connect(login), clock, idleMs);
       const caller = await client.use(callerOf);
       if (caller.user === "") throw new HttpError(503, "a broker with auth.mode off has answered, which checks no credentials; set auth.mode on all brokers");
       admit?.(caller);
       this.#throttle.forgive(address);
       return { caller, client };
     } catch (thrown) {
-      await client.close();
+      await client?.close();
       if (thrown instanceof QuireError && UNCHECKED.includes(thrown.reason)) this.#throttle.forgive(address);
       // The name may be a password in the wrong field. The audit log has it if the user exists.
       logger.warn({ address, reason: thrown instanceof QuireError ? thrown.reason : "HTTP" }, "a login has failed");

@@ -5,14 +5,15 @@ import type { Quire } from "../../../client/index.js";
 import type { ConsoleSecurity } from "../../console-security.js";
 import { HttpError } from "../api-error.js";
 import type { Login } from "../client-options.js";
-import type { SessionAnswer } from "../messages.js";
+import type { RedirectAnswer, SessionAnswer } from "../messages.js";
 import { readJsonBody } from "../request-body.js";
 import { SharedClient } from "../shared-client.js";
 import { Visitor } from "../visitor.js";
 import { addressOf, maySendSecrets, NEEDS_HTTPS } from "./browser-connection.js";
+import { sessionCookie } from "./cookies.js";
 import { credentialsOfBody } from "./credentials.js";
-import { callerOf, isRefusal, LoginCheck } from "./login-check.js";
-import { sessionIdOf, setSessionId } from "./session-cookie.js";
+import { callerOf, isRefusal, type LoginAttempt, LoginCheck } from "./login-check.js";
+import { OpenIdRedirect } from "./openid-redirect.js";
 import { Sessions, sessionEnded } from "./sessions.js";
 
 /** A JWT with many roles fits. */
@@ -30,12 +31,17 @@ export interface VisitorsOptions {
   readonly logger: Logger;
 }
 
+function noProvider(): never {
+  throw new HttpError(409, "this broker redirects to no provider; set jwt.clientId on all brokers");
+}
+
 /** Decides with whose rights a request runs, and answers the requests that begin, describe and end a session. */
 export class Visitors {
   readonly #options: VisitorsOptions;
   readonly #anonymous: Visitor;
   readonly #sessions: Sessions;
   readonly #logins: LoginCheck;
+  readonly #redirect: OpenIdRedirect | undefined;
 
   constructor(options: VisitorsOptions) {
     const { connect, clock } = options;
@@ -43,6 +49,7 @@ export class Visitors {
     this.#anonymous = new Visitor({ key: "anonymous", user: "" }, new SharedClient(() => connect(), clock));
     this.#sessions = new Sessions(options);
     this.#logins = new LoginCheck({ ...options, idleMs: CLIENT_IDLE_MS });
+    this.#redirect = options.security.openId && new OpenIdRedirect(options.security.openId, options);
   }
 
   /** Calls `run` with the sender of a request. If the cluster refuses the credentials of a session, the session ends. @throws HttpError 401 */
@@ -59,7 +66,8 @@ export class Visitors {
   /** Asks the cluster for the rights of a session at every call, so that the page learns of changed rules and revoked credentials. */
   async describe(request: IncomingMessage): Promise<SessionAnswer> {
     const { security, readOnly } = this.#options;
-    const common = { authMode: security.authMode, readOnly, needsHttps: !maySendSecrets(request, security) };
+    const provider = security.openId && { provider: new URL(security.openId.issuer).host };
+    const common = { authMode: security.authMode, readOnly, needsHttps: !maySendSecrets(request, security), ...provider };
     if (this.#idOf(request) === undefined) return { ...common, state: "none" };
     try {
       return await this.serve(request, async (visitor) => {
@@ -67,7 +75,7 @@ export class Visitors {
         const caller = await visitor
           .use(callerOf)
           .catch((thrown: unknown) => (isRefusal(thrown) || visitor.signal.aborted ? Promise.reject(thrown) : undefined));
-        const rights = caller && { unrestricted: caller.unrestricted, rules: caller.rules };
+        const rights = caller && { unrestricted: caller.unrestricted, rules: caller.rules, credential: caller.credential };
         return { ...common, state: "active", user: visitor.user, ...(rights && { rights }) };
       });
     } catch (thrown) {
@@ -78,29 +86,49 @@ export class Visitors {
 
   /** @throws HttpError, QuireError */
   async logIn(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { security } = this.#options;
-    if (security.authMode === "off") throw new HttpError(409, "this broker has no logins (auth.mode is off)");
-    if (!maySendSecrets(request, security)) throw new HttpError(403, NEEDS_HTTPS);
-    if (Number(request.headers["content-length"] ?? 0) > LOGIN_BYTES_MAX) throw new HttpError(413, `a login is limited to ${LOGIN_BYTES_MAX} bytes`);
-    const address = addressOf(request);
-    const { caller, client } = await this.#logins.check({ credentials: credentialsOfBody(await readJsonBody(request)), address });
-    await this.#endSessionOf(request, "new login");
-    // The console may have closed during the check.
-    if (this.#anonymous.signal.aborted) await client.close();
-    else setSessionId(request, response, this.#sessions.begin({ user: caller.user, address }, client));
+    await this.#beginSession(request, response, credentialsOfBody(await this.#readLogin(request)));
+  }
+
+  /** @throws HttpError, QuireError */
+  async beginRedirect(request: IncomingMessage, response: ServerResponse): Promise<RedirectAnswer> {
+    return await (this.#redirect ?? noProvider()).begin(request, response, await this.#readLogin(request));
+  }
+
+  /** @throws HttpError, QuireError */
+  async finishRedirect(request: IncomingMessage, response: ServerResponse): Promise<RedirectAnswer> {
+    const { location, redeem } = (this.#redirect ?? noProvider()).accept(request, response, await this.#readLogin(request));
+    await this.#beginSession(request, response, redeem);
+    return { location };
   }
 
   async logOut(request: IncomingMessage, response: ServerResponse): Promise<void> {
     await this.#endSessionOf(request, "logout");
-    setSessionId(request, response, undefined);
+    sessionCookie.write(request, response, undefined);
   }
 
   async close(): Promise<void> {
     await Promise.all([this.#anonymous.end(new HttpError(503, "the console is closing")), this.#sessions.close()]);
   }
 
+  async #readLogin(request: IncomingMessage): Promise<unknown> {
+    const { security } = this.#options;
+    if (security.authMode === "off") throw new HttpError(409, "this broker has no logins (auth.mode is off)");
+    if (!maySendSecrets(request, security)) throw new HttpError(403, NEEDS_HTTPS);
+    if (Number(request.headers["content-length"] ?? 0) > LOGIN_BYTES_MAX) throw new HttpError(413, `a login is limited to ${LOGIN_BYTES_MAX} bytes`);
+    return await readJsonBody(request);
+  }
+
+  async #beginSession(request: IncomingMessage, response: ServerResponse, credentials: LoginAttempt["credentials"]): Promise<void> {
+    const address = addressOf(request);
+    const { caller, client } = await this.#logins.check({ credentials, address });
+    await this.#endSessionOf(request, "new login");
+    // The console may have closed during the check.
+    if (this.#anonymous.signal.aborted) await client.close();
+    else sessionCookie.write(request, response, this.#sessions.begin({ user: caller.user, address }, client));
+  }
+
   #idOf(request: IncomingMessage): string | undefined {
-    return this.#options.security.authMode === "off" ? undefined : sessionIdOf(request);
+    return this.#options.security.authMode === "off" ? undefined : sessionCookie.read(request);
   }
 
   #visitorOf(request: IncomingMessage): Visitor {

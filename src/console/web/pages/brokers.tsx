@@ -2,15 +2,19 @@ import { signal, useSignal } from "@preact/signals";
 import type { BrokerStatistics } from "../../../client/index.js";
 import { diskUse, QUANTITIES, type Quantity } from "../model/broker-resources.js";
 import { standOuts } from "../model/comparison.js";
-import { formatByteRate, formatBytes, formatCount, formatDuration, formatShare, plural, UNKNOWN } from "../model/format.js";
+import { formatByteRate, formatBytes, formatCount, formatDuration, formatShare, UNKNOWN } from "../model/format.js";
 import { HistoryChart, RangeChoice } from "../parts/history-chart.js";
 import { Condition } from "../parts/mark.js";
 import { Page } from "../parts/page.js";
-import { Problems } from "../parts/problems.js";
+import { ActionButton } from "../parts/permitted.js";
 import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
 import { cluster } from "../shell/cluster.js";
+import { ALTER_CLUSTER } from "../shell/rights.js";
 import { route } from "../shell/route.js";
+import { resumeBroker } from "./broker-changes.js";
+import { Moves } from "./moves.js";
+import { Problems } from "./problems.js";
 
 const FREE_DISK: Quantity = {
   title: "Free disk",
@@ -30,13 +34,20 @@ export const Brokers = () => (
       {({ brokers, problems, movingPartitions }) => (
         <>
           <Problems problems={problems.filter(({ nodeId }) => nodeId !== undefined)} isLinked={false} />
-          {movingPartitions > 0 && (
-            <p>
-              {plural(movingPartitions, "partition")} {movingPartitions === 1 ? "is" : "are"} moving to other brokers. <code>quire move list</code> shows the
-              progress.
-            </p>
-          )}
+          {brokers
+            .filter(({ state }) => state === "drained" || state === "leaving")
+            .map(({ nodeId, state }) => (
+              <p key={nodeId} class="note">
+                <span>
+                  Broker {nodeId} is {state}.
+                </span>
+                <ActionButton needs={ALTER_CLUSTER} onClick={() => resumeBroker(nodeId)}>
+                  Resume broker {nodeId}
+                </ActionButton>
+              </p>
+            ))}
           <BrokerTable brokers={brokers} />
+          {movingPartitions > 0 && <Moves />}
           <Charts brokers={brokers} />
         </>
       )}

@@ -11,24 +11,24 @@ import type {
   StatisticsPage,
 } from "../../../client/index.js";
 import { formatAbout, formatCount, formatDuration, formatRate, formatTime, plural, UNKNOWN } from "../model/format.js";
-import { confirmChange } from "../parts/confirm.js";
 import { Figures } from "../parts/figures.js";
 import { HistoryChart } from "../parts/history-chart.js";
 import { Mark } from "../parts/mark.js";
 import { Page } from "../parts/page.js";
 import { ActionButton } from "../parts/permitted.js";
-import { Problems } from "../parts/problems.js";
 import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
 import { cluster, measuredMs } from "../shell/cluster.js";
 import { usePolled } from "../shell/polled.js";
 import { zone } from "../shell/preferences.js";
-import { post, withQuery } from "../shell/requests.js";
+import { withQuery } from "../shell/requests.js";
 import { lacks, offersChanges, onGroup, onTopic } from "../shell/rights.js";
 import { links } from "../shell/route.js";
+import { deleteGroup } from "./delete-group.js";
 import { Trend } from "./group-columns.js";
 import { MemberName, Members, memberName } from "./group-members.js";
 import { groupPath, KafkaTag } from "./group-name.js";
+import { Problems } from "./problems.js";
 import { resetGroup } from "./reset-group.js";
 
 const POLL_MS = 2_000;
@@ -145,24 +145,7 @@ function Actions({ group, stalled }: { readonly group: GroupDescription; readonl
       <ActionButton needs={resetNeeds} onClick={() => resetGroup(group, stalled)}>
         Reset offsets
       </ActionButton>
-      <ActionButton
-        needs={onGroup("delete", name)}
-        onClick={() =>
-          confirmChange({
-            title: `Delete the consumer group ${name}?`,
-            children: (
-              <p>
-                The committed offsets of <code>{name}</code> are deleted. If consumers join the group again, they begin at their start offset: they may process
-                records again, or skip some.
-              </p>
-            ),
-            action: "Delete the group",
-            isDangerous: true,
-            run: () => post(groupPath({ group: name, kafka: group.kafka !== undefined }, "delete")),
-            destination: () => "/groups",
-          })
-        }
-      >
+      <ActionButton needs={onGroup("delete", name)} onClick={() => deleteGroup(name, group.kafka !== undefined)}>
         Delete
       </ActionButton>
     </>

@@ -3,8 +3,9 @@ import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import type { LoginRequest, SessionAnswer } from "../../api/messages.js";
 import { Choice } from "../parts/choice.js";
 import { Logo } from "../parts/logo.js";
+import { NeedsHttps } from "../parts/needs-https.js";
 import { messageOf, RequestError } from "../shell/requests.js";
-import { logIn, logOut } from "../shell/session.js";
+import { beginRedirect, logIn, logOut, redirectError } from "../shell/session.js";
 
 const WAYS = [
   { value: "password", text: "Password" },
@@ -13,7 +14,7 @@ const WAYS = [
 type Way = (typeof WAYS)[number]["value"];
 
 /** Takes the place of the whole console. The address stays, so a shared link opens after the login. */
-export function Login({ session: { state, authMode, needsHttps } }: { readonly session: SessionAnswer }) {
+export function Login({ session: { state, authMode, needsHttps, provider } }: { readonly session: SessionAnswer }) {
   const way = useSignal<Way>("password");
   useEffect(() => {
     document.title = "Log in · Quire";
@@ -42,20 +43,25 @@ export function Login({ session: { state, authMode, needsHttps } }: { readonly s
           Your session has ended. Log in again to continue.
         </p>
       )}
+      {provider !== undefined && !needsHttps && <WithProvider provider={provider} />}
       {needsHttps ? <NeedsHttps /> : <LoginForm key={way.value} way={way.value} />}
       {authMode === "optional" && <WithoutLogin />}
     </main>
   );
 }
 
-/** There is no form then, because the password would cross the network before the server could refuse it. */
-const NeedsHttps = () => (
-  <p class="note warning" role="alert">
-    <span>
-      This connection is not encrypted, so it cannot carry a password. Open the console with <code>https://</code>, which needs the broker's setting{" "}
-      <code>tls.certFile</code>. Behind a proxy with HTTPS, set <code>auth.allowPlaintext</code>.
-    </span>
-  </p>
+const WithProvider = ({ provider }: { readonly provider: string }) => (
+  <>
+    <button type="button" class="primary" onClick={() => void beginRedirect()}>
+      Continue with {provider}
+    </button>
+    {redirectError.value !== undefined && (
+      <p class="note bad" role="alert">
+        {explain(redirectError.value, "token")}
+      </p>
+    )}
+    <p class="muted">Or use a password or a token of this cluster:</p>
+  </>
 );
 
 /** A logout removes the cookie of an ended session. */

@@ -89,13 +89,22 @@ const Facts = ({ facts }: { readonly facts: readonly Fact[] }) => (
   </dl>
 );
 
-const Message = ({ message: { payload, ...message }, further }: { readonly message: ShownMqttMessage; readonly further: Fact }) => (
+interface MessageProps {
+  readonly message: ShownMqttMessage;
+  readonly further: Fact;
+  /** The address of the whole payload. A will has none. */
+  readonly download?: string;
+}
+
+const Message = ({ message: { payload, ...message }, further, download }: MessageProps) => (
   <div class="data">
     <Facts facts={[...messageFacts(message), further]} />
     {payload === undefined ? <p class="muted">The payload is {HIDDEN_PAYLOAD}.</p> : <ValueView key={payload.kind} data={payload} />}
-    {payload !== undefined && !isWhole(payload) && (
-      <p class="muted">
-        <code>quire mqtt message NAME --raw</code> downloads the payload.
+    {payload !== undefined && !isWhole(payload) && download !== undefined && (
+      <p>
+        <a class="button" href={download} download>
+          Download the payload
+        </a>
       </p>
     )}
   </div>
@@ -176,7 +185,13 @@ export function MessagePage({ name }: { readonly name: string }) {
   return (
     <Page title={name} above={above("retained")} actions={actions}>
       <Loaded polled={polled}>
-        {(message) => <Message message={message} further={["Published", formatTime(message.timestampMs, measuredMs(), zone.value)]} />}
+        {(message) => (
+          <Message
+            message={message}
+            download={withQuery("/api/mqtt/payload", { name })}
+            further={["Published", formatTime(message.timestampMs, measuredMs(), zone.value)]}
+          />
+        )}
       </Loaded>
     </Page>
   );

@@ -1,12 +1,11 @@
 import { explainDrop } from "../../../base/mqtt/losses.js";
-import type { MqttClient, MqttMappings, MqttPage, MqttSharedGroup, MqttSummary } from "../../../client/index.js";
+import type { MqttClient, MqttPage, MqttSharedGroup, MqttSummary } from "../../../client/index.js";
 import { formatBytes, formatCount, plural, UNKNOWN } from "../model/format.js";
 import { expiryText, gapTexts, sinceText, stateText } from "../model/mqtt.js";
 import { Choice } from "../parts/choice.js";
 import { Figures } from "../parts/figures.js";
 import { Page } from "../parts/page.js";
 import { PagedTable } from "../parts/paged-table.js";
-import { Problems } from "../parts/problems.js";
 import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
 import { Text } from "../parts/text.js";
@@ -15,7 +14,9 @@ import { usePolled } from "../shell/polled.js";
 import { withQuery } from "../shell/requests.js";
 import { changeQuery, links, navigate, route } from "../shell/route.js";
 import { ClientPage, count, MessagePage, POLL_MS, SharedGroupPage } from "./mqtt-details.js";
+import { Mappings } from "./mqtt-mappings.js";
 import { Retained } from "./mqtt-retained.js";
+import { Problems } from "./problems.js";
 
 /** A list scans all sessions, so that of a million is requested every 30 seconds. */
 const POLL_MS_PER_SESSION = 0.03;
@@ -56,12 +57,6 @@ const DROPPED_COLUMNS: readonly Column<MqttSummary["dropped"][number]>[] = [
   { title: "Reason", cell: ({ reason }) => reason },
   { title: "Cause", cell: ({ reason }) => <Text>{explainDrop(reason).cause}</Text> },
   { ...count("Messages", "count"), main: true },
-];
-
-const MAPPING_COLUMNS: readonly Column<MqttMappings["mappings"][number]>[] = [
-  { title: "Filter", cell: ({ filter }) => (filter === "" ? <span class="muted">other names</span> : <Text>{filter}</Text>) },
-  { title: "Topic", main: true, cell: ({ topic, partitions }) => (partitions === 0 ? topic : <a href={links.topic(topic)}>{topic}</a>) },
-  count("Partitions", "partitions"),
 ];
 
 export function Mqtt() {
@@ -161,19 +156,3 @@ const Dropped = ({ dropped }: MqttSummary) => (
     {dropped.length > 0 && <Table label="Dropped messages" columns={DROPPED_COLUMNS} rows={dropped} keyOf={({ reason }) => reason} />}
   </>
 );
-
-function Mappings() {
-  const polled = usePolled<MqttMappings>("/mqtt/mappings", POLL_MS);
-  return (
-    <Loaded polled={polled}>
-      {({ mappings, defaultPartitions: partitions }) => (
-        <>
-          <p class="muted">
-            The first matching filter chooses the topic of a name. <code>quire mqtt map</code> changes the list.
-          </p>
-          <Table label="Mappings" columns={MAPPING_COLUMNS} rows={[...mappings, { filter: "", topic: "mqtt", partitions }]} keyOf={({ filter }) => filter} />
-        </>
-      )}
-    </Loaded>
-  );
-}

@@ -6,7 +6,6 @@ import { Figures } from "../parts/figures.js";
 import { HistoryChart } from "../parts/history-chart.js";
 import { Mark } from "../parts/mark.js";
 import { Page } from "../parts/page.js";
-import { Problems } from "../parts/problems.js";
 import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
 import { cluster } from "../shell/cluster.js";
@@ -15,6 +14,7 @@ import { DESCRIBE_CLUSTER, lacks, reasonOf } from "../shell/rights.js";
 import { links } from "../shell/route.js";
 import { behindColumn, trendColumn } from "./group-columns.js";
 import { GroupName, groupKey } from "./group-name.js";
+import { Problems } from "./problems.js";
 import { NoTopics } from "./topics.js";
 
 const POLL_MS = 2_000;

@@ -83,6 +83,9 @@ function Nothing({ topic, state: { scanned, resume }, query }: { readonly topic:
     <div class="empty">
       <p>No records yet. Send the first one:</p>
       <pre>echo hello | quire produce {topic}</pre>
+      <ActionButton needs={onTopic("write", topic)} onClick={() => sendRecord(topic)}>
+        Send the first record
+      </ActionButton>
     </div>
   );
 }

@@ -42,6 +42,12 @@ export function TopicSettings({ topic }: { readonly topic: TopicDescription }) {
             <dd>{explainCompaction(compaction)}</dd>
           </>
         )}
+        {settings.timestampType === "append" && (
+          <>
+            <dt>Timestamps</dt>
+            <dd>The leader gives each record the time at which it accepts the record.</dd>
+          </>
+        )}
         {sentences.map(({ about, text }) => (
           <>
             <dt>{about}</dt>

@@ -2,7 +2,7 @@ import type { OpenTransaction, TransactionList } from "../../../client/index.js"
 import type { AbortAnswer } from "../../api/messages.js";
 import { formatCount, formatDuration, plural, UNKNOWN } from "../model/format.js";
 import { formatPartitions, noneOpenText, omittedText, unreportedText } from "../model/transactions.js";
-import { confirmChange } from "../parts/confirm.js";
+import { confirmChange, UpgradeButton } from "../parts/confirm.js";
 import { Figures } from "../parts/figures.js";
 import { Page } from "../parts/page.js";
 import { Loaded } from "../parts/state.js";
@@ -39,6 +39,7 @@ const Unsupported = () => (
   <div class="empty">
     <p>This cluster has no transactions yet, because they need feature level 4. Upgrade all brokers, then run:</p>
     <pre>quire cluster upgrade</pre>
+    <UpgradeButton />
   </div>
 );
 

@@ -2,8 +2,11 @@ import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
 import { messageOf } from "../shell/requests.js";
+import { ALTER_CLUSTER } from "../shell/rights.js";
 import { navigate } from "../shell/route.js";
+import { change } from "./change.js";
 import { Dialog, openDialog, useCloseDialog } from "./dialog.js";
+import { ActionButton } from "./permitted.js";
 import { toast } from "./toast.js";
 
 interface Confirmation<Answer> {
@@ -73,6 +76,7 @@ export function ActionRow<Answer>({
       {error.value !== undefined && (
         <p class="note bad" role="alert">
           {error.value}
+          <AdvisedUpgrade message={error.value} />
         </p>
       )}
       <footer ref={footer} class="actions">
@@ -86,3 +90,21 @@ export function ActionRow<Answer>({
     </div>
   );
 }
+
+const upgrade = (): void =>
+  confirmChange({
+    title: "Upgrade the cluster?",
+    children: <p>The cluster gets the newest feature level of its brokers. Brokers of an older release cannot rejoin it afterwards. This cannot be undone.</p>,
+    action: "Raise the feature level",
+    isDangerous: true,
+    run: change("/cluster/upgrade", {}, "The cluster has the newest feature level of its brokers"),
+  });
+
+export const UpgradeButton = () => (
+  <ActionButton needs={ALTER_CLUSTER} onClick={upgrade}>
+    Upgrade the cluster
+  </ActionButton>
+);
+
+/** Follows the message of a failure, because any request can need a newer feature level. */
+export const AdvisedUpgrade = ({ message }: { readonly message: string }) => (message.includes("quire cluster upgrade") ? <UpgradeButton /> : null);

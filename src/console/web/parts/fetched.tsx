@@ -2,6 +2,7 @@ import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { get, messageOf } from "../shell/requests.js";
+import { AdvisedUpgrade } from "./confirm.js";
 import { Skeleton } from "./state.js";
 
 interface FetchedProps<Answer> {
@@ -30,7 +31,10 @@ export function Fetched<Answer>({ path, fallback, children }: FetchedProps<Answe
   if (error.value !== undefined)
     return (
       <>
-        <p class="note bad">{error.value}</p>
+        <p class="note bad">
+          {error.value}
+          <AdvisedUpgrade message={error.value} />
+        </p>
         {fallback}
       </>
     );

@@ -27,21 +27,24 @@ interface FieldProps<Value> extends Bound<Value> {
   readonly rows?: number;
   /** Makes the field a menu. Maps the values to their texts. */
   readonly options?: Readonly<Record<string, string>> | undefined;
+  /** Hides the text, and keeps browsers from filling in a saved password. */
+  readonly isSecret?: boolean;
   readonly placeholder?: string | undefined;
   readonly note?: string | undefined;
   /** Marks the field as invalid, and replaces the note. */
   readonly problem?: string | undefined;
 }
 
-export function Field<Value extends string>({ label, value, onChange, rows, options, placeholder = "", note, problem }: FieldProps<Value>) {
+export function Field<Value extends string>({ label, value, onChange, rows, options, isSecret, placeholder = "", note, problem }: FieldProps<Value>) {
   const id = useId();
   const onInput = ({ currentTarget }: { readonly currentTarget: { readonly value: string } }): void => onChange(currentTarget.value as Value);
   const common = { id, value, onInput, "aria-invalid": problem !== undefined, "aria-describedby": `${id}-note` };
   const typed = { ...common, class: "mono", placeholder, spellcheck: false };
+  const line = isSecret ? <input type="password" autocomplete="new-password" {...typed} /> : <input type="text" autocomplete="off" {...typed} />;
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      {options === undefined && (rows === undefined ? <input type="text" autocomplete="off" {...typed} /> : <textarea rows={rows} {...typed} />)}
+      {options === undefined && (rows === undefined ? line : <textarea rows={rows} {...typed} />)}
       {options !== undefined && (
         <select {...common}>
           {Object.entries(options).map(([option, text]) => (
@@ -57,6 +60,9 @@ export function Field<Value extends string>({ label, value, onChange, rows, opti
     </div>
   );
 }
+
+/** The options of a menu whose texts are its values. */
+export const optionsOf = (values: readonly string[]): Record<string, string> => Object.fromEntries(values.map((value) => [value, value]));
 
 /** Related fields side by side. */
 export const FieldGroup = ({ title, note, children }: { readonly title: string; readonly note?: string | undefined; readonly children: ComponentChildren }) => (

@@ -12,6 +12,9 @@ import { type Column, Table } from "./table.js";
 const PAGE_SIZE = 100;
 const POLL_MS = 2_000;
 
+/** For a list that has one order, and that the server reads whole for each request. */
+export const WHOLE_LIST = { orderDefault: "", pollMs: 30_000 };
+
 interface PagedTableProps<Item, Answer> {
   /** The request that returns the pages. */
   readonly path: string;
@@ -24,6 +27,8 @@ interface PagedTableProps<Item, Answer> {
   readonly columns: readonly Column<Item>[];
   /** Returns a last column. Its buttons call `reload` after a change. */
   readonly actions?: ((reload: () => void) => Column<Item>) | undefined;
+  /** Returns the buttons beside the filter. */
+  readonly tools?: (reload: () => void) => ComponentChildren;
   readonly keyOf: (item: Item) => string;
   readonly href?: (item: Item) => string;
   readonly orderDefault: string;
@@ -57,6 +62,7 @@ export function PagedTable<Item, Answer extends StatisticsPage<Item> = Statistic
         <span class="muted" role="status">
           {polled.answer !== undefined && plural(polled.answer.total, thing, things)}
         </span>
+        {props.tools?.(polled.retry)}
       </div>
       {polled.answer !== undefined &&
         warningsOf?.(polled.answer).map((warning) => (

@@ -1,4 +1,5 @@
 /** How the page shows that an answer is missing, late, old or has failed. */
+
 import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { browserClock } from "../browser-clock.js";
@@ -6,6 +7,7 @@ import { formatDuration } from "../model/format.js";
 import { cluster } from "../shell/cluster.js";
 import type { Polled } from "../shell/polled.js";
 import { isDenied, messageOf } from "../shell/requests.js";
+import { AdvisedUpgrade } from "./confirm.js";
 
 const LATE_MS = 5_000;
 const STALE_MS = 30_000;
@@ -27,6 +29,7 @@ export function Failure({ polled }: { readonly polled: Polled<unknown> }) {
     return (
       <p class="note bad" role="status">
         <span>{messageOf(polled.error)}</span>
+        <AdvisedUpgrade message={messageOf(polled.error)} />
         {polled.answer !== undefined && <Age polled={polled} />}
         <button type="button" onClick={polled.retry}>
           Retry

@@ -2,6 +2,7 @@ import { useEffect } from "preact/hooks";
 import type { Permission } from "../../../base/access/access.js";
 import type { ClusterAnswer } from "../../api/messages.js";
 import { plural } from "../model/format.js";
+import { Access } from "../pages/access.js";
 import { Amqp } from "../pages/amqp.js";
 import { Brokers } from "../pages/brokers.js";
 import { Connections } from "../pages/connections.js";
@@ -16,6 +17,7 @@ import { Playground } from "../pages/playground.js";
 import { QueuePage } from "../pages/queue.js";
 import { Queues } from "../pages/queues.js";
 import { Records } from "../pages/records.js";
+import { Schemas } from "../pages/schemas.js";
 import { TopicPage } from "../pages/topic.js";
 import { Topics } from "../pages/topics.js";
 import { Transactions } from "../pages/transactions.js";
@@ -27,7 +29,7 @@ import { cluster } from "./cluster.js";
 import { Footer, Navigation } from "./navigation.js";
 import { usePolled } from "./polled.js";
 import { RequestError } from "./requests.js";
-import { DESCRIBE_CLUSTER, lacks, onGroup, onTopic } from "./rights.js";
+import { DESCRIBE_CLUSTER, lacks, onGroup, onSchemas, onTopic } from "./rights.js";
 import { type Route, route } from "./route.js";
 import { useSession } from "./session.js";
 
@@ -72,6 +74,7 @@ function needsOf([view = "", name, part, detail]: Route["segments"]): readonly P
   if (view === "topics" && name !== undefined) return [onTopic(part === "records" || part === "half-messages" ? "read" : "describe", name)];
   if (view === "groups" && name !== undefined) return [onGroup("describe", name)];
   if (view === "queues" && name !== undefined && part !== undefined) return [onGroup("describe", part), onTopic(detail === "job" ? "read" : "describe", name)];
+  if (view === "schemas") return [onSchemas("read")];
   return view === "transactions" || view === "connections" || view === "mqtt" || view === "brokers" ? [DESCRIBE_CLUSTER] : [];
 }
 
@@ -109,6 +112,8 @@ function View({ route: { segments, query } }: { readonly route: Route }) {
   if (view === "transactions") return <Transactions />;
   if (view === "connections") return <Connections />;
   if (view === "brokers") return <Brokers />;
+  if (view === "schemas") return <Schemas />;
+  if (view === "access") return <Access tab={name} />;
   if (view === "playground") return <Playground />;
   return (
     <Page title="Not found">

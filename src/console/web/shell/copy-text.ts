@@ -10,7 +10,8 @@ export async function copyText(text: string): Promise<void> {
 function copyFromField(text: string): void {
   const field = document.createElement("textarea");
   field.value = text;
-  document.body.append(field);
+  // Nothing outside a modal dialog can be selected.
+  (document.querySelector("dialog[open]") ?? document.body).append(field);
   field.select();
   document.execCommand("copy");
   field.remove();

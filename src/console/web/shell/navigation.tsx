@@ -10,7 +10,7 @@ import { showKeys } from "./keyboard.js";
 import { usePolled } from "./polled.js";
 import { isDark, theme, zone } from "./preferences.js";
 import { messageOf } from "./requests.js";
-import { DESCRIBE_CLUSTER, lacks } from "./rights.js";
+import { DESCRIBE_CLUSTER, lacks, onSchemas } from "./rights.js";
 import { route } from "./route.js";
 import { logOut, session } from "./session.js";
 
@@ -26,6 +26,8 @@ const ICONS: Readonly<Record<string, string>> = {
   transactions: "M8 4H4v16h4M16 4h4v16h-4M8.500 12l2.500 3 4.500-6",
   connections: "M9 3v5M15 3v5M6 8h12v3a6 6 0 0 1-12 0zM12 17v4",
   brokers: "M4 5h16v6H4zM4 13h16v6H4zM8 8h.01M8 16h.01",
+  schemas: "M6 3h8l4 4v14H6zM9 12h6M9 16h6",
+  access: "M5 11h14v9H5zM8 11V8a4 4 0 0 1 8 0v3M12 15v1",
   playground: "M7 4v16l13-8z",
 };
 
@@ -106,6 +108,14 @@ export function Navigation() {
               </Item>
             </>
           )}
+          {!lacks(onSchemas("read")) && (
+            <Item href="/schemas" icon="schemas">
+              Schemas
+            </Item>
+          )}
+          <Item href="/access" icon="access">
+            Access
+          </Item>
           {answer?.playground === true && (
             <Item href="/playground" icon="playground">
               Playground

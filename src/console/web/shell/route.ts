@@ -50,6 +50,7 @@ export const links = {
   /** An id is a parameter, because it can be any text. */
   job: ({ topic, group }: { readonly topic: string; readonly group: string }, job: string | JobPlace): string =>
     withQuery(pathOf("queues", topic, group, "job"), typeof job === "string" ? { id: job } : { partition: job.partition, offset: job.offset }),
+  schema: (subject: string, version?: number): string => withQuery("/schemas", { subject, version }),
   broker: (nodeId: number): string => withQuery("/brokers", { broker: nodeId }),
   /** These texts are parameters, because they can contain slashes. */
   mqtt: (kind: "client" | "group" | "message", text: string): string => withQuery("/mqtt", { [kind]: text }),

@@ -1,7 +1,7 @@
 /** Who is logged in. When that changes, the document is loaded again, so that nothing of one user stays in the page for the next. */
 import { signal } from "@preact/signals";
 import { useEffect, useLayoutEffect } from "preact/hooks";
-import type { LoginRequest, SessionAnswer } from "../../api/messages.js";
+import type { LoginRequest, RedirectAnswer, SessionAnswer } from "../../api/messages.js";
 import { usePolled } from "./polled.js";
 import { post, refusals } from "./requests.js";
 
@@ -32,6 +32,33 @@ export async function logIn(request: LoginRequest): Promise<void> {
   await post("/login", request);
   if (location.pathname === "/login") location.replace("/");
   else location.reload();
+}
+
+/** Why the login at the OpenID Connect provider has failed. */
+export const redirectError = signal<unknown>(undefined);
+
+/** Leaves for the provider's login page. */
+export async function beginRedirect(): Promise<void> {
+  redirectError.value = undefined;
+  try {
+    location.assign((await post<RedirectAnswer>("/login/redirect", { path: location.pathname + location.search })).location);
+  } catch (thrown) {
+    redirectError.value = thrown;
+  }
+}
+
+/** Logs in with the code from the provider's redirect. Returns whether that has succeeded, in which case another document is loading. */
+export async function finishRedirect(): Promise<boolean> {
+  const query = location.search;
+  // The code must not stay in the browser's history.
+  history.replaceState(null, "", "/login");
+  try {
+    location.replace((await post<RedirectAnswer>("/login/callback", { query })).location);
+    return true;
+  } catch (thrown) {
+    redirectError.value = thrown;
+    return false;
+  }
 }
 
 /** @throws RequestError */

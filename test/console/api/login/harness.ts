@@ -29,7 +29,7 @@ export class FakeUsers {
     const userOfCall = async (): Promise<string> => {
       this.calls += 1;
       await this.beforeAnswer();
-      const user = secret === undefined ? "" : this.secrets.get(String(secret));
+      const user = secret === undefined ? "" : this.secrets.get(typeof secret === "function" ? await secret() : secret);
       if (user === undefined) throw new QuireError("CREDENTIALS_REFUSED", "the credentials are wrong");
       return user;
     };

@@ -1,9 +1,10 @@
 import type { Problem } from "../../../client/index.js";
 import { formatDuration, formatTime } from "../model/format.js";
+import { Mark } from "../parts/mark.js";
 import { measuredMs } from "../shell/cluster.js";
 import { zone } from "../shell/preferences.js";
 import { links } from "../shell/route.js";
-import { Mark } from "./mark.js";
+import { Remedies } from "./remedies.js";
 
 function linkOf({ kind, group, kafka, topic, nodeId }: Problem): string {
   if (kind.startsWith("MQTT_")) return "/mqtt";
@@ -30,6 +31,7 @@ export const Problems = ({ problems, isLinked = true }: { readonly problems: rea
             <Body problem={problem} />
           </div>
         )}
+        <Remedies problem={problem} />
       </li>
     ))}
   </ul>

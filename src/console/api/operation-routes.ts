@@ -1,0 +1,33 @@
+import { limits } from "../../base/limits.js";
+import type { PartitionTarget } from "../../client/index.js";
+import { Fields, given } from "./fields.js";
+import { changeRoute, type Route } from "./routes.js";
+
+const LISTED_MOVES_MAX = 20;
+
+const successorOf = (fields: Fields) => ({ successor: fields.required("successor", fields.wholeNumber("successor", { min: 1 })) });
+
+const movesOf = (fields: Fields): PartitionTarget[] =>
+  fields.required("moves", fields.objects("moves", limits.movesPerPlan, ["topic", "topicId", "partition", "target"])).map((move) => ({
+    topic: move.requiredText("topic"),
+    ...given({ topicId: move.text("topicId") }),
+    partition: move.required("partition", move.wholeNumber("partition")),
+    // The client checks the node ids.
+    target: move.required("target", move.list("target", limits.nodeIdMax)) as readonly number[],
+  }));
+
+/** The requests that upgrade the cluster, drain and replace brokers, and move partitions. */
+export const operationRoutes: readonly Route[] = [
+  changeRoute("/cluster/upgrade", [], async (quire) => ({ level: await quire.raiseFeatureLevel() })),
+  { kind: "read", path: "/cluster/rebalance-plan", run: (quire) => quire.admin.planRebalance() },
+  { kind: "read", path: "/moves", run: (quire) => quire.admin.moves({ limit: LISTED_MOVES_MAX }) },
+  changeRoute("/moves", ["moves"], (quire, fields) => quire.admin.startMoves(movesOf(fields))),
+  changeRoute("/brokers/:nodeId/drain", [], (quire, _, { nodeId }) => quire.admin.drainBroker(nodeId)),
+  changeRoute("/brokers/:nodeId/resume", [], (quire, _, { nodeId }) => quire.admin.resumeBroker(nodeId)),
+  {
+    kind: "read",
+    path: "/brokers/:nodeId/replace-plan",
+    run: async (quire, { nodeId, query }) => await quire.admin.planRemoval(nodeId, successorOf(Fields.ofQuery(query, ["successor"]))),
+  },
+  changeRoute("/brokers/:nodeId/replace", ["successor"], (quire, fields, { nodeId }) => quire.admin.removeBroker(nodeId, successorOf(fields))),
+];

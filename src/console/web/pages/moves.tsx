@@ -1,0 +1,37 @@
+import type { MoveDescription, MoveList } from "../../../client/index.js";
+import { formatBytes, plural } from "../model/format.js";
+import { Loaded } from "../parts/state.js";
+import { type Column, Table } from "../parts/table.js";
+import { Text } from "../parts/text.js";
+import { usePolled } from "../shell/polled.js";
+
+const POLL_MS = 2_000;
+
+const COLUMNS: readonly Column<MoveDescription>[] = [
+  { title: "Partition", cell: ({ topic, partition }) => `${topic} / ${partition}` },
+  { title: "Brokers", cell: ({ present, target }) => `${present.join(", ")} → ${target.join(", ")}` },
+  { title: "Phase", cell: ({ phase, obstacle }) => <Text>{obstacle === undefined ? phase : `${phase}: ${obstacle}`}</Text> },
+  { title: "To copy", numeric: true, main: true, cell: ({ missingBytes }) => formatBytes(missingBytes) },
+];
+
+/** The progress of partitions that move to other brokers. */
+export function Moves() {
+  const polled = usePolled<MoveList>("/moves", POLL_MS);
+  return (
+    <section>
+      <header class="section-head">
+        <h2>Moving partitions</h2>
+      </header>
+      <Loaded polled={polled} rows={2}>
+        {({ moves, totals }) => (
+          <>
+            <Table label="Moves" columns={COLUMNS} rows={moves} keyOf={({ topic, partition }) => `${topic} ${partition}`} />
+            <p class="muted more">
+              {plural(totals.moves, "move")} in all, with {formatBytes(totals.missingBytes)} to copy
+            </p>
+          </>
+        )}
+      </Loaded>
+    </section>
+  );
+}

@@ -1,0 +1,99 @@
+import type { Permission } from "../../../base/access/access.js";
+import type { Problem, QueueDescription } from "../../../client/index.js";
+import { type Advice, adviceOf } from "../model/advice.js";
+import { change } from "../parts/change.js";
+import { confirmChange } from "../parts/confirm.js";
+import { ActionButton } from "../parts/permitted.js";
+import { toast } from "../parts/toast.js";
+import { get, messageOf, pathOf, withQuery } from "../shell/requests.js";
+import { ALTER_CLUSTER, onGroup, onTopic } from "../shell/rights.js";
+import { links } from "../shell/route.js";
+import { drainBroker, rebalance, replaceBroker } from "./broker-changes.js";
+import { changeQueueSettings } from "./change-queue-settings.js";
+import { deleteGroup } from "./delete-group.js";
+import { deleteQueue } from "./queue-changes.js";
+import { addPartitions, changeReplicas, limitSize, trimTopic } from "./topic-changes.js";
+
+type Offer = { readonly text: string } & ({ readonly href: string } | { readonly needs: Permission; readonly open: () => void });
+type OfferOf = (problem: Problem, advice: Advice) => Offer | undefined;
+
+/** The dialogs of a queue group show its present jobs and settings. */
+const withQueue =
+  ({ topic = "", group = "" }: Problem, open: (queue: QueueDescription) => void) =>
+  (): void =>
+    void get<QueueDescription>(pathOf("queues", topic, group)).then(open, (thrown) => toast(messageOf(thrown)));
+
+const keepJobs = ({ topic, group }: QueueDescription): void =>
+  confirmChange({
+    title: `Keep the jobs of ${group}?`,
+    children: (
+      <p>
+        The group is never abandoned. Its unfinished jobs keep retention from deleting records, so <code>{topic}</code> can grow without limit.
+      </p>
+    ),
+    action: "Keep the jobs",
+    run: change(pathOf("queues", topic, group, "update"), { abandonAfterMs: 0 }, `${group} keeps its jobs`),
+  });
+
+const updateQueue: OfferOf = (problem, { flags }) => {
+  const needs = onGroup("alter", problem.group ?? "");
+  if (flags["abandon-after"] === "0") return { text: "Keep the jobs", needs, open: withQueue(problem, keepJobs) };
+  return { text: "Change the limits", needs, open: withQueue(problem, (queue) => changeQueueSettings(queue, () => {})) };
+};
+
+const updateTopic: OfferOf = ({ group, kafka }, { operand: topic, flags }) => {
+  if (group !== undefined) return { text: "Add partitions", needs: onGroup("describe", group), open: () => addPartitions({ group, kafka: kafka === true }) };
+  const needs = onTopic("alter", topic);
+  if ("replicas" in flags) return { text: "Reduce the replicas", needs, open: () => changeReplicas(topic, Number(flags["replicas"])) };
+  return "retention-size" in flags || "local-retention-size" in flags ? { text: "Limit the size", needs, open: () => limitSize(topic, flags) } : undefined;
+};
+
+const jobs = ({ topic = "", group = "" }: Problem, state: string | undefined): string => withQuery(links.queue(topic, group), { state });
+const schedules: OfferOf = ({ topic = "" }) => ({ text: "Open the schedules", href: links.topic(topic) });
+
+const OFFERS: Readonly<Record<Advice["command"], OfferOf>> = {
+  "broker drain": ({ nodeId = 0 }) => ({ text: `Drain broker ${nodeId}`, needs: ALTER_CLUSTER, open: () => drainBroker(nodeId) }),
+  "broker remove": () => ({ text: "Show the progress", href: "/brokers" }),
+  "broker replace": (_, { operand }) => ({ text: `Replace broker ${operand}`, needs: ALTER_CLUSTER, open: () => replaceBroker(Number(operand)) }),
+  "cluster rebalance": () => ({ text: "Rebalance", needs: ALTER_CLUSTER, open: rebalance }),
+  "cluster status": () => ({ text: "Show the brokers", href: "/brokers" }),
+  consume: (_, { operand, flags }) => ({ text: "Open the record", href: links.record(operand, Number(flags["partition"]), Number(flags["from"])) }),
+  "group delete": ({ group = "", kafka }) => ({ text: "Delete the group", needs: onGroup("delete", group), open: () => deleteGroup(group, kafka === true) }),
+  "group describe": ({ group = "", kafka }) => ({ text: "Show the group", href: links.group({ group, kafka }) }),
+  "half-message list": (_, { operand, flags }) => ({ text: "Show the half messages", href: withQuery(links.halfMessages(operand), flags) }),
+  "mqtt clients": (_, { flags }) => ({ text: "Show the sessions", href: withQuery("/mqtt", flags) }),
+  "mqtt mappings": () => ({ text: "Show the mappings", href: "/mqtt?tab=mappings" }),
+  "queue dead list": (problem) => ({ text: "Show the dead letters", href: jobs(problem, "dead") }),
+  "queue delete": (problem) => ({ text: "Delete the group", needs: onGroup("delete", problem.group ?? ""), open: withQueue(problem, deleteQueue) }),
+  "queue jobs": (problem, { flags }) => ({ text: "Show the jobs", href: jobs(problem, flags["state"]) }),
+  "queue update": updateQueue,
+  "schedule list": schedules,
+  "schedule set": schedules,
+  "topic describe": (_, { operand }) => ({ text: "Show the partitions", href: links.topic(operand) }),
+  "topic trim": (_, { operand, flags }) => ({ text: "Delete the records", needs: onTopic("delete", operand), open: () => trimTopic(operand, flags) }),
+  "topic update": updateTopic,
+  "transaction list": () => ({ text: "Show the transactions", href: "/transactions" }),
+};
+
+/** A button or a link for each command in a problem's remedy. */
+export const Remedies = ({ problem }: { readonly problem: Problem }) => (
+  <p class="actions remedies">
+    {adviceOf(problem).map((advice) => {
+      const offer = OFFERS[advice.command](problem, advice);
+      if (offer === undefined) return null;
+      if ("open" in offer)
+        return (
+          <ActionButton key={offer.text} needs={offer.needs} onClick={offer.open}>
+            {offer.text}
+          </ActionButton>
+        );
+      return (
+        offer.href !== location.pathname + location.search && (
+          <a key={offer.text} class="button" href={offer.href}>
+            {offer.text}
+          </a>
+        )
+      );
+    })}
+  </p>
+);

@@ -1,0 +1,85 @@
+/** The dialogs for the changes of a topic that problems advise. */
+import type { GroupDescription } from "../../../client/index.js";
+import type { TopicAnswer } from "../../api/messages.js";
+import type { Advice } from "../model/advice.js";
+import { plural } from "../model/format.js";
+import { COUNT, problemOf, SIZE } from "../model/quantities.js";
+import { change } from "../parts/change.js";
+import { ActionRow, confirmChange } from "../parts/confirm.js";
+import { CloseRow, Dialog, openDialog } from "../parts/dialog.js";
+import { Fetched } from "../parts/fetched.js";
+import { Field, optionsOf, useForm } from "../parts/field.js";
+import { pathOf } from "../shell/requests.js";
+import { lacks, onTopic, reasonOf } from "../shell/rights.js";
+import { groupPath } from "./group-name.js";
+
+const update = (topic: string, body: object) => change(pathOf("topics", topic, "update"), body, `The topic ${topic} was changed`);
+
+export function limitSize(topic: string, flags: Advice["flags"]): void {
+  const { "retention-size": total = "", "local-retention-size": local = "", "segment-size": segment = "" } = flags;
+  confirmChange({
+    title: `Limit each partition of ${topic} to ${total || `${local} on disk`}?`,
+    children: (
+      <p>
+        {total === ""
+          ? "Older records stay in the object store, where reads are slower."
+          : "Older records are deleted on all brokers, even if consumers have not processed them. This cannot be undone."}
+        {segment !== "" && ` The segment size becomes ${segment}.`}
+      </p>
+    ),
+    action: "Limit the size",
+    isDangerous: total !== "",
+    run: update(topic, { settings: { retentionBytes: SIZE.parse(total), localRetentionBytes: SIZE.parse(local), segmentBytes: SIZE.parse(segment) } }),
+  });
+}
+
+export function trimTopic(topic: string, { partition, before }: Advice["flags"]): void {
+  const isAll = before === "latest" && partition === undefined;
+  const body = isAll ? {} : { partition: Number(partition), beforeOffset: Number(before) };
+  confirmChange({
+    title: isAll ? `Delete all records of ${topic}?` : `Delete the records before offset ${before} in partition ${partition} of ${topic}?`,
+    children: (
+      <p>They are deleted even if consumers have not processed them, and queue groups lose the jobs and dead letters among them. This cannot be undone.</p>
+    ),
+    action: "Delete the records",
+    isDangerous: true,
+    run: change(pathOf("topics", topic, isAll ? "trim-all" : "trim"), body, "The records were deleted"),
+  });
+}
+
+export const changeReplicas = (topic: string, replicas: number): void =>
+  confirmChange({
+    title: `Reduce ${topic} to ${plural(replicas, "replica")}?`,
+    children: <p>The other replicas are deleted, and both quorums become the majority. The topic then survives the loss of fewer brokers or disks.</p>,
+    action: "Reduce the replicas",
+    isDangerous: true,
+    run: update(topic, { replicas }),
+  });
+
+export const addPartitions = (group: { readonly group: string; readonly kafka: boolean }): void =>
+  openDialog(
+    <Dialog title="Add partitions">
+      <Fetched<GroupDescription> path={groupPath(group)} fallback={<CloseRow />}>
+        {({ partitions }) => <PartitionsForm topics={partitions.map(({ topic }) => topic)} />}
+      </Fetched>
+    </Dialog>,
+  );
+
+function PartitionsForm({ topics }: { readonly topics: readonly string[] }) {
+  const [{ topic, count }, bind] = useForm(() => ({ topic: topics[0] ?? "", count: "" }));
+  const [partitions = 0, needs] = [COUNT.parse(count), onTopic("alter", topic)];
+  return (
+    <>
+      <Field label="Topic" options={optionsOf(topics)} problem={lacks(needs) ? reasonOf(needs) : undefined} {...bind("topic")} />
+      <Fetched<TopicAnswer> key={topic} path={pathOf("topics", topic)} fallback={<CloseRow />}>
+        {({ topic: { partitions: present } }) => (
+          <>
+            <Field label="New number of partitions" note={`More than the present ${present}`} problem={problemOf(COUNT, count)} {...bind("count")} />
+            <p>Keys move to other partitions, so a key's new records can be processed before its old ones. Partitions cannot be removed.</p>
+            <ActionRow action="Add the partitions" isDangerous isReady={partitions > present && !lacks(needs)} run={update(topic, { partitions })} />
+          </>
+        )}
+      </Fetched>
+    </>
+  );
+}
