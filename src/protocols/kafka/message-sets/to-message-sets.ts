@@ -22,7 +22,7 @@ interface WantedMessages {
 }
 
 interface Messages {
-  /** Shared with other readers. */
+  /** May be shared with other readers. */
   readonly bytes: Buffer;
   readonly count: number;
   /** Whether later records of the batch are left out. */
@@ -48,7 +48,9 @@ export class ToMessageSets {
     let end = start;
     let count = 0;
     for (; end < set.length && (count === 0 || messageEnd(set, end) - start <= bytesMax); count++) end = messageEnd(set, end);
-    return { bytes: set.subarray(start, end), count, isCut: end < set.length };
+    // A response must not keep a large set alive for a small part of it, because it may have thousands of partitions.
+    const part = set.subarray(start, end);
+    return { bytes: 2 * part.length < set.buffer.byteLength ? Buffer.from(part) : part, count, isCut: end < set.length };
   }
 
   async #convert({ baseOffset }: Frame, batch: Buffer, magic: number): Promise<Buffer> {

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { offset } from "../../../../src/base/ids.js";
+import type { Frame } from "../../../../src/base/records/frame.js";
+import { systemClock } from "../../../../src/base/system-ports.js";
 import { CreateTopicsClient } from "../../../../src/protocols/kafka/client/generated/create-topics.js";
 import { DescribeConfigsClient } from "../../../../src/protocols/kafka/client/generated/describe-configs.js";
 import { FetchClient } from "../../../../src/protocols/kafka/client/generated/fetch.js";
@@ -8,6 +10,7 @@ import { ListOffsetsClient } from "../../../../src/protocols/kafka/client/genera
 import { ProduceClient } from "../../../../src/protocols/kafka/client/generated/produce.js";
 import type { KafkaConnection } from "../../../../src/protocols/kafka/client/kafka-connection.js";
 import { OldConsumer } from "../../../../src/protocols/kafka/message-sets/old-consumer.js";
+import { ToMessageSets } from "../../../../src/protocols/kafka/message-sets/to-message-sets.js";
 import { errorNameOf } from "../../../../src/protocols/kafka/protocol/error-codes.js";
 import { KafkaCluster } from "../../../support/kafka-cluster.js";
 import { kafkaBatch, kafkaRecord, PACKINGS, type Packing, recordsOfKafkaBatch } from "../../../support/kafka-records.js";
@@ -103,6 +106,14 @@ test("Fetch 0 to 3 get the messages from their offset up to their limit, and at 
     assert.deepEqual(await fetch(version, 3, 1_000), range(3, 4));
     assert.deepEqual(await fetch(version, 0, range(0, 4).length + 1), range(0, 4));
   }
+});
+
+test("a few messages do not keep the memory of their whole batch", async () => {
+  const batch = kafkaBatch([...RECORDS, kafkaRecord("large", "x".repeat(1_000_000))], { packing: "gzip" });
+  const wanted = { partition: "id/0", fetchVersion: 3, offset: 0, bytesMax: 1_000 };
+  const { bytes } = await new ToMessageSets(systemClock).messagesOf({ index: 1, term: 1, baseOffset: 0 } as Frame, batch, wanted);
+  assert.deepEqual(bytes, messageSet(RECORDS));
+  assert.ok(bytes.buffer.byteLength <= Buffer.poolSize);
 });
 
 test("version 0 of ListOffsets finds the start, a time and the end, and that of DescribeConfigs marks defaults", async () => {
