@@ -15,6 +15,8 @@ export interface QueueGroupInfo {
   readonly latestPartitions: number;
   /** By partition. The group skips the records before these offsets. From feature level 9 on. */
   readonly startOffsets?: readonly number[];
+  /** Whether it was created as a share group of Kafka. From feature level 9 on. */
+  readonly isShare?: true;
   readonly settings: QueueSettings;
   /** The number of changes of the filter. Absent means 0. From feature level 9 on. */
   readonly filterVersion?: number;
@@ -81,6 +83,8 @@ export interface ConfigureQueue {
   readonly startOffsets?: readonly number[];
   /** Replaces an existing group by a new one with the same settings. */
   readonly restarts?: boolean;
+  /** For a group that the command creates. From feature level 9 on. */
+  readonly isShare?: true;
 }
 
 /** From feature level 9 on. Its result has the id 0. An empty change is not written, and only returns the controller's version. */

@@ -144,13 +144,15 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   #configureShareGroup({ name, change }: ConfigureShareGroup): Applied<QueueChange> {
+    // The removal of a limit that was never set must not replace that of a queue group.
+    const keepsLimit = change.deliveriesMax === undefined || (change.deliveriesMax === null && this.shareSettings(name).deliveriesMax === undefined);
     const chosen = Object.entries({ ...this.shareSettings(name), ...change }).filter(([, value]) => value !== null);
     const isNew = chosen.length > 0 && !this.#shareSettings.has(name);
     if (isNew) checkCount("the cluster", "configurations of share groups", this.#shareSettings.size, queueLimits.groups);
     if (chosen.length === 0) this.#shareSettings.delete(name);
     else this.#shareSettings.set(name, Object.fromEntries(chosen));
     const failuresMax = change.deliveriesMax ?? SHARE_DEFAULTS.deliveriesMax;
-    const groups = change.deliveriesMax === undefined ? [] : [...this.#groups.byId.values()].filter((group) => group.name === name && group.amqp === undefined);
+    const groups = keepsLimit ? [] : [...this.#groups.byId.values()].filter((group) => group.name === name && group.amqp === undefined);
     for (const group of groups) this.#groups.set({ ...group, settings: { ...group.settings, failuresMax } });
     this.#nextVersion(groups);
     return { result: { id: 0, version: this.#version }, change: NO_CHANGE };
@@ -169,7 +171,7 @@ export class Queues implements MetadataSection, QueuesView {
   }
 
   /** Returns the group as the command would leave it: the present object if nothing changes. @throws QuireError the refusal of the command */
-  configured({ topic, name, create, settings: given, defaults, startOffsets, restarts }: ConfigureQueue, sections: MetadataSections): QueueGroupInfo {
+  configured({ topic, name, create, settings: given, defaults, startOffsets, restarts, isShare }: ConfigureQueue, sections: MetadataSections): QueueGroupInfo {
     const partitions = partitionsOf(topic, sections);
     const known = this.#groups.find(topic, name);
     if (known === undefined && create === undefined) throw queueNotFound(topic, name);
@@ -199,7 +201,7 @@ export class Queues implements MetadataSection, QueuesView {
     if (sections.groups.all.has(name)) throw kindMismatch(name, "is a consumer group, whose members share partitions", "quire group delete");
     checkCount("the cluster", "queue groups", this.#groups.byId.size - this.#ofAmqp.size, queueLimits.groups);
     checkCount(`topic ${topic}`, "queue groups", this.#groups.of(topic).length, queueLimits.groupsPerTopic);
-    return begun;
+    return { ...begun, ...(isShare && { isShare }) };
   }
 
   /** Like `configured`, for a schedule. */
@@ -297,7 +299,7 @@ const unlessEqual = <Item>(changed: Item, known: Item): Item => (JSON.stringify(
 
 function restarted(known: QueueGroupInfo, begun: QueueGroupInfo): QueueGroupInfo {
   if (known.amqp !== undefined) throw kindMismatch(known.name, "serves an AMQP queue", "quire queue delete");
-  return begun;
+  return { ...begun, ...(known.isShare && { isShare: true }) };
 }
 
 function partitionsOf(topic: string, sections: MetadataSections): number {

@@ -3,7 +3,6 @@ import { maySee } from "../../../base/call-context.js";
 import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
 import { audited } from "../../../routing/audited.js";
 import { changeQueues, reportQueues } from "../../../routing/queues/queue-groups.js";
-import { checkShareLevel } from "../../../routing/queues/share-settings.js";
 import type { Routing } from "../../../routing/routing.js";
 import { need } from "../admin/admin-steps.js";
 import { refuse } from "../admin/refusal.js";
@@ -47,19 +46,27 @@ export async function describeShareGroup(routing: Routing, name: string, call: K
 /** Also asks the leaders, which know the workers of other protocols, and members that have not found a new coordinator yet. */
 export async function checkUnused(routing: Routing, name: string, call: KafkaCall): Promise<void> {
   const visible = queueGroupsOf(routing, name).filter(({ topic }) => maySee(call, "topic", topic));
-  const workers = (await reportQueues(routing, visible, call)).flatMap((report) => report.workers);
+  const reports = await reportQueues(routing, visible, call);
+  const workers = reports.flatMap((report) => report.workers);
   if (workers.length + ShareMembers.at(routing, name).of(name).size > 0)
     refuse("NON_EMPTY_GROUP", `group ${name} has members, workers or locked records; stop its consumers, and try again`, "GROUP_NOT_EMPTY");
+  const unknown = visible.find(({ topic }, at) => (reports[at]?.partitions.length ?? 0) < (routing.view.topic(topic)?.partitions ?? 0));
+  if (unknown !== undefined)
+    refuse("COORDINATOR_LOAD_IN_PROGRESS", `a partition of ${unknown.topic} has not reported the workers of group ${name}; try again`, "NOT_READY");
 }
 
 export async function deleteQueueGroup(routing: Routing, { topic, name }: QueueGroupInfo, call: KafkaCall): Promise<void> {
   await audited(call, { topic, group: name }, () => changeQueues(routing, { kind: "delete-queue", topic, name }, call));
 }
 
-/** Keeps the configurations, as Kafka does. The caller checks the permission on the group. */
+/**
+ * Keeps the configurations, as Kafka does. Also keeps the queue groups of other protocols: tools list idle ones as empty consumer groups, which look safe to
+ * delete. The caller checks the permission on the group.
+ */
 export async function deleteShareGroup(routing: Routing, name: string, call: KafkaCall): Promise<void> {
-  checkShareLevel(routing);
-  const groups = queueGroupsOf(routing, name);
+  const groups = queueGroupsOf(routing, name).filter(({ isShare }) => isShare);
+  if (groups.length + ShareMembers.at(routing, name).of(name).size === 0)
+    refuse("GROUP_ID_NOT_FOUND", `${name} was not created as a share group; use "quire queue delete"`, "GROUP_NOT_FOUND");
   for (const { topic } of groups) await need(call, "describe", "topic", topic);
   await checkUnused(routing, name, call);
   for (const group of groups) await deleteQueueGroup(routing, group, call);

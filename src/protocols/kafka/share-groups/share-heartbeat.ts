@@ -101,7 +101,7 @@ async function createQueueGroup(routing: Routing, { topic, name }: QueueName, ca
   const settings = await newestShareSettings(routing, name, call);
   const start = startAgeMs(settings.start) !== undefined && { startOffsets: await startOffsetsOf(routing, { topic, name }, call) };
   const create = settings.start === "latest" ? "latest" : "earliest";
-  const { amqp } = await configureQueue(routing, { topic, name, create, settings: {}, defaults: queueDefaults(settings), ...start }, call);
+  const { amqp } = await configureQueue(routing, { topic, name, create, settings: {}, defaults: queueDefaults(settings), isShare: true, ...start }, call);
   if (amqp !== undefined) refuse("INVALID_REQUEST", `group ${name} serves an AMQP queue; choose another group.id`);
 }
 

@@ -75,7 +75,8 @@ export async function alterOffsets(
       const info = await userTopic(routing, topic, call);
       if (partitions.length > 0) {
         const startOffsets = await allOffsets(routing, name, info, new Map(partitions.map((each) => [each.partitionIndex, each.startOffset])), call);
-        const restart = () => configureQueue(routing, { topic, name, create: "earliest", settings: {}, defaults, startOffsets, restarts: true }, call);
+        const restart = () =>
+          configureQueue(routing, { topic, name, create: "earliest", settings: {}, defaults, startOffsets, restarts: true, isShare: true }, call);
         await audited(call, { topic, group: name, startOffsets }, restart);
       }
       return { topicName: topic, topicId: info.topicId, partitions };

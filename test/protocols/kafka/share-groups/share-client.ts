@@ -39,8 +39,9 @@ export class ShareClient {
     return atCoordinator(this.kafka, this.#ids.groupId, (address) => this.kafka.brokers.send(address, api, request));
   }
 
-  async configure(name: string, value: string): Promise<string> {
-    const resources = [{ resourceType: 32, resourceName: this.#ids.groupId, configs: [{ name, value }] }];
+  /** Null deletes the configuration. */
+  async configure(name: string, value: string | null): Promise<string> {
+    const resources = [{ resourceType: 32, resourceName: this.#ids.groupId, configs: [{ name, value, configOperation: Number(value === null) }] }];
     return errorNameOf((await this.ask(IncrementalAlterConfigsClient, { resources })).responses[0]?.errorCode ?? -1);
   }
 

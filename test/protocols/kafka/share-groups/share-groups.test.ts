@@ -4,6 +4,7 @@ import { type Quire, text } from "../../../../src/client/index.js";
 import { AddPartitionsToTxnClient } from "../../../../src/protocols/kafka/client/generated/add-partitions-to-txn.js";
 import { AlterShareGroupOffsetsClient } from "../../../../src/protocols/kafka/client/generated/alter-share-group-offsets.js";
 import { DeleteGroupsClient } from "../../../../src/protocols/kafka/client/generated/delete-groups.js";
+import { DeleteShareGroupOffsetsClient } from "../../../../src/protocols/kafka/client/generated/delete-share-group-offsets.js";
 import { DescribeShareGroupOffsetsClient } from "../../../../src/protocols/kafka/client/generated/describe-share-group-offsets.js";
 import { EndTxnClient } from "../../../../src/protocols/kafka/client/generated/end-txn.js";
 import { FindCoordinatorClient } from "../../../../src/protocols/kafka/client/generated/find-coordinator.js";
@@ -188,6 +189,33 @@ test("only an unused group is reset or deleted, and a reset repeats nothing in a
   assert.ok(configResources.some(({ resourceName }) => resourceName === "admin"));
   await commitGroupOffsets(one.kafka, "admin", [{ topic: "admin", partition: 0, offset: 0 }]);
   assert.match((await one.heartbeat(0)).errorMessage ?? "", /admin is a consumer group/);
+});
+
+test("a queue group of Quire survives DeleteGroups, and keeps its retries unless a user who sees its topic sets them", async () => {
+  const { topic, one } = await given("native", "ab");
+  const queue = topic.queue("native");
+  await queue.create({ retries: { attempts: 20 } });
+  assert.equal((await one.ask(DeleteGroupsClient, { groupsNames: ["native"] })).results[0]?.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
+  assert.equal(await one.configure("share.delivery.count.limit", null), "NONE");
+  const login = { mechanism: "PLAIN", user: "bob", password: "a long enough password" } as const;
+  await quire.security.createUser(login.user, { password: login.password });
+  await quire.security.changeRules({ add: [{ principal: "user:bob", operation: "alter", resource: "group", name: "native" }] });
+  assert.equal(await new ShareClient(accessTo(cluster), "native", { login }).configure("share.delivery.count.limit", "1"), "TOPIC_AUTHORIZATION_FAILED");
+  assert.equal((await queue.describe()).retries.attempts, 20);
+});
+
+test("a group is not deleted while a leader cannot report its workers", async () => {
+  await using cluster = new MemoryCluster({ seed: 1, dateMs: DATE_MS, configs: brokerConfigs(3, {}, ["kafka"]) });
+  await cluster.start();
+  const topic = (await cluster.connect()).topic("jobs");
+  await topic.create({ partitions: 3, replicas: 1 });
+  const one = await new ShareClient(accessTo(cluster), "jobs").join();
+  await one.heartbeat(-1);
+  cluster.kill((await topic.describe()).partitionStates.find(({ leader }) => leader !== 1)?.leader ?? assert.fail());
+  await cluster.clock.advance("5s");
+  const { errorCode, errorMessage } = await one.ask(DeleteShareGroupOffsetsClient, { groupId: "jobs", topics: [{ topicName: "jobs" }] });
+  assert.equal(errorCode, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+  assert.match(errorMessage ?? "", /has not reported the workers/);
 });
 
 test("the next leader knows the acknowledgements, locks and delivery counts", async () => {

@@ -1,7 +1,9 @@
 /** The configurations of the resource type GROUP. Only share groups have any. */
+import { maySee } from "../../../../base/call-context.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { checkQueueGroupName } from "../../../../base/names.js";
 import { SHARE_DEFAULTS, type ShareSettings, startAgeMs } from "../../../../base/queues/share-settings.js";
+import type { TopicInfo } from "../../../../cluster/view.js";
 import { audited } from "../../../../routing/audited.js";
 import { changeShareSettings, newestShareSettings } from "../../../../routing/queues/share-settings.js";
 import type { Routing } from "../../../../routing/routing.js";
@@ -76,9 +78,19 @@ export async function alterGroupConfigs(routing: Routing, { name, configs, repla
   const edited = Object.fromEntries(configs.map(changeOf));
   if (validateOnly) return;
   await audited(call, { group: shortened(name), settings: edited }, async () => {
-    if (replacesAll) await newestShareSettings(routing, name, call);
+    await newestShareSettings(routing, name, call);
     const cleared = replacesAll ? Object.keys(routing.queues.view.shareSettings(name)).map((setting) => [setting, null]) : [];
-    await changeShareSettings(routing, name, { ...Object.fromEntries(cleared), ...edited }, call);
+    const change = { ...Object.fromEntries(cleared), ...edited };
+    const isHiddenUse = ({ name: topic }: TopicInfo): boolean =>
+      routing.queues.view.groupsOf(topic).some((group) => group.name === name && group.amqp === undefined) && !maySee(call, "topic", topic);
+    // This limit changes the queue groups, so it needs the permissions of ConfigureQueue.
+    if ("deliveriesMax" in change && routing.view.topics().some(isHiddenUse))
+      refuse(
+        "TOPIC_AUTHORIZATION_FAILED",
+        "the group reads topics that the user may not describe; an administrator can add a rule or an ACL",
+        "PERMISSION_DENIED",
+      );
+    await changeShareSettings(routing, name, change, call);
   });
 }
 
