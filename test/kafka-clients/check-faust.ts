@@ -15,7 +15,10 @@ stageTest("a worker creates its topics and counts words, and the next one contin
       }
     }
     const env = { PYTHONPATH: CLIENT_FOLDER, BROKERS: stage.brokers };
-    const worker = stage.start("faust", ["python3", "-B", sourceOf("python/faust_words.py"), "worker", "--without-web", "-l", "info"], { cwd: stage.folder, env });
+    const worker = stage.start("faust", ["python3", "-B", sourceOf("python/faust_words.py"), "worker", "--without-web", "-l", "info"], {
+      cwd: stage.folder,
+      env,
+    });
     const lastOffsets = new Map(PARTITIONS.map((partition) => [partition, 2 * run - 1]));
     await stage.until("the worker has committed", () => commitProgress(stage, "Words", "Input").hasPassed(lastOffsets));
     await worker.stop();

@@ -19,6 +19,7 @@ import { until, WAIT_MS_MAX } from "../support/until.js";
 
 const ORDERS = [{ name: "orders", partitionIndexes: [0, 1, 2] }];
 let cluster: SecuredCluster;
+let token: string;
 let admin: Quire;
 const connections: KafkaConnection[] = [];
 const members: AsyncDisposable[] = [];
@@ -44,14 +45,21 @@ before(async () => {
     members.push(await topic.work("shop-mailer", (_, job) => (job.offset === 1 ? job.retryAfter(3_600_000) : undefined)));
     members.push(await topic.work(name === "orders" ? "audit" : "shop-payroll", () => {}));
   }
+  token = secret;
+  await reconnect();
+});
+
+async function reconnect(): Promise<void> {
+  for (const connection of connections.splice(0)) connection.close();
   for (const nodeId of NODE_IDS) {
     const address = String(cluster.logOf(nodeId).find(({ msg }) => msg === "serving")?.["kafkaAddress"]);
     const connection = await KafkaConnection.open(address, { tls: { ca: readFileSync(cluster.caFile) }, timeoutMs: WAIT_MS_MAX });
     connections.push(connection);
     await connection.send(SaslHandshakeClient, 1, { mechanism: "PLAIN" });
-    await connection.send(SaslAuthenticateClient, 2, { authBytes: Buffer.from(`\0token\0${secret}`) });
+    await connection.send(SaslAuthenticateClient, 2, { authBytes: Buffer.from(`\0token\0${token}`) });
   }
-});
+}
+
 after(async () => {
   for (const connection of connections) connection.close();
   await Promise.all(members.map((member) => member[Symbol.asyncDispose]()));
@@ -105,6 +113,8 @@ test("members are described with their visible partitions", async () => {
 test("a Kafka consumer with the same group id inherits no offsets, and its commit of version 0 or 1 hides the Quire group", async () => {
   const groupId = "shop-billing";
   await eventually(offsets(7, { groupId, topics: ORDERS, requireStable: true }), ["orders -1,-1,-1"]);
+  await reconnect();
+  await eventually(offsets(1, { groupId, topics: ORDERS }), ["orders -1,-1,-1"]);
   for (const version of [0, 1]) {
     const committed = async () => {
       await askAll(OffsetCommitClient, version, { groupId, topics: [{ name: "orders", partitions: [{ committedOffset: version + 1 }] }] });

@@ -10,7 +10,7 @@ import { OffsetDelete } from "../protocol/generated/offset-delete.js";
 import { OffsetFetch } from "../protocol/generated/offset-fetch.js";
 import { SyncGroup } from "../protocol/generated/sync-group.js";
 import { TxnOffsetCommit } from "../protocol/generated/txn-offset-commit.js";
-import { type KafkaEdge, type ServedApi, serve } from "../server/api.js";
+import { type KafkaCall, type KafkaEdge, type ServedApi, serve } from "../server/api.js";
 import { offsetCommit, offsetDelete, txnOffsetCommit } from "./change-offsets.js";
 import { heartbeat, joinGroup, leaveGroup, syncGroup } from "./classic-requests.js";
 import { findCoordinator } from "./find-coordinator.js";
@@ -20,6 +20,10 @@ import { offsetFetch } from "./offset-fetch.js";
 
 export function groupApis(edge: KafkaEdge): ServedApi[] {
   const groups = new GroupEdge(edge);
+  const observing = (call: KafkaCall): KafkaCall => {
+    groups.observers.add(call.connection);
+    return call;
+  };
   return [
     serve(FindCoordinator, (request, call) => findCoordinator(edge, request, call)),
     serve(JoinGroup, (request, call) => joinGroup(groups, request, call)),
@@ -30,8 +34,8 @@ export function groupApis(edge: KafkaEdge): ServedApi[] {
     serve(TxnOffsetCommit, (request, call) => txnOffsetCommit(groups, request, call)),
     serve(OffsetFetch, (request, call) => offsetFetch(groups, request, call)),
     serve(OffsetDelete, (request, call) => offsetDelete(groups, request, call)),
-    serve(DescribeGroups, (request, call) => describeGroups(groups, request, call)),
-    serve(ListGroups, (request, call) => listGroups(groups, request, call)),
+    serve(DescribeGroups, (request, call) => describeGroups(groups, request, observing(call))),
+    serve(ListGroups, (request, call) => listGroups(groups, request, observing(call))),
     serve(DeleteGroups, (request, call) => deleteGroups(groups, request, call)),
   ];
 }

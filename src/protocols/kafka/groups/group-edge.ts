@@ -14,6 +14,8 @@ const LOG_PAUSE_MS = 10_000;
 export class GroupEdge {
   readonly routing: Routing;
   readonly native: NativeGroups;
+  /** The connections that have listed or described groups, which lag exporters do and consumers do not. */
+  readonly observers = new WeakSet<KafkaCall["connection"]>();
   readonly #edge: KafkaEdge;
   readonly #loggedMs = new Map<Refusal["refusal"], number>();
 

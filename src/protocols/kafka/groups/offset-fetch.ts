@@ -71,7 +71,7 @@ function fetchGroup(edge: GroupEdge, query: Query, requireStable: boolean, call:
       memberId === null && memberEpoch < 0 ? undefined : coordinator.membership(groupId)?.checkFetch?.({ memberId: memberId ?? "", epoch: memberEpoch });
     if (refusal !== undefined) return refuse(edge.codeOf(groupId, refusal));
     // A consumer that assigns its own partitions has no group before its first commit. It must not begin at the offsets of a Quire group.
-    const isConsumer = requireStable && asked !== null;
+    const isConsumer = asked !== null && (requireStable || !edge.observers.has(call.connection));
     const offsets: readonly FetchedOffset[] =
       !isConsumer && edge.showsNative(coordinator, groupId, call)
         ? await edge.native.offsets(groupId, ({ topic, partition }) => asked === null || asked.get(topic)?.has(partition) === true, call)
