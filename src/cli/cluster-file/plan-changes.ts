@@ -7,7 +7,7 @@ import { type ClusterFile, lineOf, problemsError } from "./cluster-file.js";
 import { type Difference, differencesOf } from "./format/shapes.js";
 import type { Problem } from "./format/yaml-tree.js";
 import { locksCallerOut, quotas, rules, users } from "./sections/access.js";
-import { amqpQueues, ownTopicOf } from "./sections/amqp.js";
+import { amqpQueues, ownTopicOf, storageOf } from "./sections/amqp.js";
 import { type Action, type Cluster, clusterOf, type Planning, type Section } from "./sections/section.js";
 import { DATA_SECTIONS, isListable, partialView, SECTIONS } from "./sections/sections.js";
 import { topicLabel } from "./sections/topics.js";
@@ -129,12 +129,15 @@ class Planner {
     const { found, wanted } = this.#planning;
     const known = new Set(SECTIONS.flatMap((section) => [...found(section).keys(), ...wanted(section).keys()]));
     for (const [label, queue] of wanted(amqpQueues)) if (!found(amqpQueues).has(label)) known.add(topicLabel(ownTopicOf(queue)));
-    const deleted = new Set(this.#pruned);
-    for (const [label, { ownsTopic, topic = "" }] of found(amqpQueues)) if (ownsTopic && deleted.has(label)) deleted.add(topicLabel(topic));
+    const deletedWith = new Map([...found(amqpQueues)].filter(([label]) => this.#pruned.has(label)).map(([label, queue]) => [storageOf(queue), label]));
+    const deleted = new Set([...this.#pruned, ...deletedWith.keys()]);
     for (const { section, label, entry } of this.#remaining()) {
       const line = this.#file.trees.get(label)?.line;
+      const remedy = line === undefined ? `add the section ${section.key} to prune that too` : "remove this entry too";
+      const queue = [label, ...(section.keeps?.(entry) ?? [])].map((each) => deletedWith.get(each)).find(Boolean);
+      if (queue !== undefined)
+        this.#conflicts.push({ line, text: `--prune would delete ${queue}, and with it data of ${label}; list the queue, or ${remedy}` });
       for (const used of section.uses?.(entry, this.#planning) ?? []) {
-        const remedy = line === undefined ? `add the section ${section.key} to prune that too` : "remove this entry too";
         if (deleted.has(used)) this.#conflicts.push({ line, text: `--prune would delete ${used}, which ${label} needs; list it, or ${remedy}` });
         else if (line !== undefined && !known.has(used))
           this.#conflicts.push({ line, text: `${label} needs ${used}, which was not found; add it to the file` });

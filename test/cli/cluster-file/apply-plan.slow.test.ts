@@ -7,6 +7,7 @@ import { clusterFileSchema, parseClusterFile } from "../../../src/cli/cluster-fi
 import { exportCluster, exportText } from "../../../src/cli/cluster-file/export-cluster.js";
 import { planChanges } from "../../../src/cli/cluster-file/plan-changes.js";
 import { QuireError } from "../../../src/client/index.js";
+import { tableNames } from "../../../src/outbox/table-names.js";
 import { startMemoryCluster } from "../../support/memory-cluster.js";
 
 const EVERYTHING = `
@@ -151,4 +152,29 @@ test("pruning deletes unlisted objects, but none that Quire or a remaining objec
   assert.equal((await quire.topics()).map(({ name }) => name).join(), "mqtt,quire.schemas");
   await quire.topic("mqtt").delete();
   assert.equal(await exported(), empty);
+});
+
+test("an AMQP queue takes no data from a topic or group that stays", async (t) => {
+  const { apply } = await start(t);
+  const group = "queueGroups: [{ name: g, topic: a, deadLetterTopic: failed }]";
+  const attached = "{ name: q, attach: { topic: a, group: g } }";
+  const queues = (...entries: string[]): string => `\namqpQueues: [${entries.join()}]`;
+  await apply(queues("{ name: failed }", "{ name: own }"));
+  await apply(`topics: [{ name: a }]\n${group}`);
+  await assert.rejects(apply(queues(attached.replace("q,", "q, arguments: { x-max-length: 1 },"))), /jobs of queue group g.*--allow-loss/);
+  await assert.rejects(apply(`policies: [{ name: p, pattern: q, definition: { message-ttl: 1 } }]${queues(attached)}`), /jobs of queue group g/);
+  await apply(queues(attached));
+  for (const [file, message] of [
+    [group + queues("{ name: failed }"), /AMQP queue q .*data of queue group g/],
+    [queues(attached), /AMQP queue failed .*data of queue group g/],
+    [`topics: [{ name: a }, { name: own }]${queues(attached, "{ name: failed }")}`, /AMQP queue own .*data of topic own/],
+  ] as const)
+    await assert.rejects(apply(file, { prunes: true }), message);
+});
+
+test("the topic of an outbox is neither exported nor pruned", async (t) => {
+  const { quire, apply, exported } = await start(t);
+  for (const name of [`${tableNames("shop.outbox").topicPrefix}0123456789ab`, "outbox.event.orders"]) await quire.topic(name).create();
+  assert.deepEqual(await apply("topics: []", { prunes: true }), ["delete topic outbox.event.orders"]);
+  assert.doesNotMatch(await exported(), /outbox/);
 });

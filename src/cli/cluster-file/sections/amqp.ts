@@ -14,7 +14,7 @@ import { topicNamesFor } from "../../../cluster/metadata/amqp/queue-topic.js";
 import { ifGiven } from "../../options/topic-settings.js";
 import { inlineYaml } from "../format/inline-yaml.js";
 import { anyJson, choice, count, flag, record, table, text, type ValueOf } from "../format/shapes.js";
-import { policyLosses } from "./policy-losses.js";
+import { hasLimits, policyLosses } from "./policy-losses.js";
 import { amqpObjects, queueGroups } from "./queue-groups.js";
 import { type Comparison, may, refuseSetting, type Section } from "./section.js";
 import { topicLabel, topics } from "./topics.js";
@@ -152,11 +152,18 @@ const queueShape = record(
   },
 );
 type Queue = ValueOf<typeof queueShape>;
+type FoundQueue = Queue & Pick<AmqpQueuePlace, "topic" | "group" | "ownsTopic">;
 
 /** Returns the name of the topic that a new queue gets, if that name is free. */
 export const ownTopicOf = (queue: Queue): string => topicNamesFor(at(queue), { mayNameTopic: true, topicId: "" })[0] ?? "";
 
-export const amqpQueues: Section<Queue, Queue & Pick<AmqpQueuePlace, "topic" | "ownsTopic">> = {
+/** Returns the label of the topic or queue group that the cluster deletes together with a queue. */
+export function storageOf({ topic = "", group, ownsTopic }: FoundQueue): string | undefined {
+  if (ownsTopic) return topicLabel(topic);
+  return group === undefined ? undefined : queueGroups.label({ name: group, topic });
+}
+
+export const amqpQueues: Section<Queue, FoundQueue> = {
   key: "amqpQueues",
   description: "AMQP queues and streams, without the temporary ones.",
   shape: queueShape,
@@ -178,13 +185,17 @@ export const amqpQueues: Section<Queue, Queue & Pick<AmqpQueuePlace, "topic" | "
     if (topic === undefined) return hostOf(queue);
     return [...hostOf(queue), topicLabel(topic), ...(group === undefined ? [] : [queueGroups.label({ name: group, topic })])];
   },
-  set(comparison, { quire }) {
+  async set(comparison, planning) {
     refuseChange(comparison);
     const { wanted } = comparison;
     const { deadLetterExchange } = queueRulesOf(tableOfJson(wanted.arguments ?? {}));
     const forDeadLetters =
       deadLetterExchange === undefined ? [] : [onQueue("read", at(wanted)), onExchange("write", { ...at(wanted), name: deadLetterExchange })];
-    return { needs: [onQueue("create", at(wanted)), ...forDeadLetters], run: () => quire.amqp().declare("queue", wanted) };
+    const { topic = "", group = "" } = wanted.attach ?? {};
+    const attached = queueGroups.label({ name: group, topic });
+    const limitsJobs = planning.found(queueGroups).has(attached) && (await hasLimits(planning, at(wanted), tableOfJson(wanted.arguments ?? {})));
+    const losses = limitsJobs ? [`The limits of the queue can discard the jobs of ${attached}.`] : [];
+    return { needs: [onQueue("create", at(wanted)), ...forDeadLetters], losses, run: () => planning.quire.amqp().declare("queue", wanted) };
   },
   remove: (found, { quire }) => ({ needs: [onQueue("delete", at(found))], run: () => quire.amqp().delete("queue", at(found)) }),
 };

@@ -1,6 +1,7 @@
 import { ruleNameOfVhost } from "../../../base/amqp/amqp-permissions.js";
+import type { FieldTable } from "../../../base/amqp/field-table.js";
 import { queueRulesOf } from "../../../base/amqp/queue-rules.js";
-import type { QueueRules } from "../../../base/amqp/topology.js";
+import type { AmqpName, QueueRules } from "../../../base/amqp/topology.js";
 import { plural } from "../../../base/text/format.js";
 import { PolicyTable } from "../../../cluster/metadata/amqp/policy-table.js";
 import { inlineYaml } from "../format/inline-yaml.js";
@@ -12,14 +13,26 @@ const LIMITS = ["messageTtlMs", "expiresMs", "lengthMax", "lengthBytesMax", "del
 /** The policies of each virtual host after the actions that are planned so far. */
 const drafts = () => new Map<string, PolicyTable>();
 
-/** Plans the next change of policies, and says whether existing queues keep fewer messages. A deletion can cause that too, because another policy then applies. */
-export async function policyLosses(cluster: Cluster, vhost: string, change: (draft: PolicyTable) => void): Promise<string[]> {
-  if (!cluster.may(may("describe", "queue", `${ruleNameOfVhost(vhost)}:*`))) return ["This may delete messages of queues that you may not describe."];
+async function draftOf(cluster: Cluster, vhost: string): Promise<PolicyTable> {
   const objects = await cluster.once(amqpObjects);
   const tables = cluster.once(drafts);
   const draft = tables.get(vhost) ?? new PolicyTable();
   if (!tables.has(vhost)) for (const policy of objects.policy) if (policy.vhost === vhost) draft.set(policy);
   tables.set(vhost, draft);
+  return draft;
+}
+
+/** Whether the arguments or the policy of a new queue make it discard messages. */
+export async function hasLimits(cluster: Cluster, { vhost, name }: AmqpName, given: FieldTable): Promise<boolean> {
+  const rules = queueRulesOf(given, (await draftOf(cluster, vhost)).policyFor(queueRulesOf(given).type, name));
+  return LIMITS.some((limit) => rules[limit] !== undefined);
+}
+
+/** Plans the next change of policies, and says whether existing queues keep fewer messages. A deletion can cause that too, because another policy then applies. */
+export async function policyLosses(cluster: Cluster, vhost: string, change: (draft: PolicyTable) => void): Promise<string[]> {
+  if (!cluster.may(may("describe", "queue", `${ruleNameOfVhost(vhost)}:*`))) return ["This may delete messages of queues that you may not describe."];
+  const objects = await cluster.once(amqpObjects);
+  const draft = await draftOf(cluster, vhost);
   const queues = objects.queue.filter((queue) => queue.vhost === vhost);
   const rulesOf = (queue: (typeof queues)[number]): QueueRules => queueRulesOf(queue.arguments, draft.policyFor(queue.type, queue.name));
   const former = queues.map((queue) => ({ queue, before: rulesOf(queue) }));

@@ -18,6 +18,8 @@ import { choice, count, differencesOf, duration, flag, record, type Shape, size,
 import { type Action, type Cluster, type Comparison, may, refuseSetting, type Section } from "./section.js";
 
 const CALLS_AT_ONCE = 16;
+/** The topic with which an outbox prevents duplicates. Its name ends at random, so a file cannot foresee it. */
+const OUTBOX_TOPIC = /^outbox\..+\.[0-9a-f]{12}$/;
 const REPLICAS = { min: 1, max: limits.replicasPerPartition };
 
 const settingShapes = {
@@ -74,7 +76,7 @@ export const topics: Section<Entry, Found> = {
   label: ({ name }) => topicLabel(name),
   check: ({ name }) => checkTopicName(name),
   list: listTopics,
-  isInternal: ({ name, amqpQueue }) => name === SCHEMAS_TOPIC || amqpQueue !== undefined,
+  isInternal: ({ name, amqpQueue }) => name === SCHEMAS_TOPIC || OUTBOX_TOPIC.test(name) || amqpQueue !== undefined,
   keeps: ({ name }) => [topicLabel(`${name}.replies`)],
   compare: ({ wanted, found }) => differencesOf(shape, { wanted: withImplied(wanted, found), found: { ...UNSET, kafkaConfigs: {}, ...found } }),
   set(comparison, cluster) {
