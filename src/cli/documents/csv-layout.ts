@@ -83,11 +83,14 @@ function readingOf(delimiter: string, rows: readonly Row[], { headerLine }: Layo
   return { delimiter, rows, headerAt, fitting: width > 1 ? rows.slice(headerAt).filter(({ cells }) => cells.length >= width).length : 0 };
 }
 
+/** pandas and R give the first column no name, so their header of two columns has one cell, like a title. */
+const followsHeader = (row: Row, above: Row | undefined): boolean => above !== undefined && !row.followsBlank && widthOf(above) === 2 && row.cells.length === 2;
+
 /** A row of a title has one cell, or it is narrower than the header and a blank row separates them. */
 function headerIn(rows: readonly Row[]): number {
   const first = rows.findIndex(isWide);
   const isHeader = (row: Row, at: number): boolean =>
-    (at === first || (at > first && row.followsBlank && rows.slice(0, at).every((above) => widthOf(above) < widthOf(row)))) &&
+    (at === first ? !followsHeader(row, rows[at - 1]) : at > first && row.followsBlank && rows.slice(0, at).every((above) => widthOf(above) < widthOf(row))) &&
     valueIn(row) === undefined &&
     2 * rows.slice(at + 1).filter(({ cells }) => cells.length >= widthOf(row)).length >= Math.max(1, rows.length - at - 1);
   return first < 0 ? 0 : Math.max(0, rows.slice(0, TITLE_ROWS_MAX + 1).findLastIndex(isHeader));

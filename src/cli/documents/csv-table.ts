@@ -61,6 +61,7 @@ function namesOf({ header, isSpaced }: Layout, wanted: readonly string[]): strin
 
 function checkRow(row: Row, header: Row): void {
   const { line, cells } = row;
+  if (row.hasOpenQuote) throw refusal(`the row in line ${line} has a quote that is not closed; close it, and double the quotes within a cell`);
   if (header.cells.length > 1 && repeats(row, header)) throw refusal(`line ${line} repeats the header; remove it`);
   if (cells.length > header.cells.findLastIndex(isFilled) && cells.findLastIndex(isFilled) < header.cells.length) return;
   const remedy = "correct the row, quote cells that contain the delimiter, or name the header with --header-line";

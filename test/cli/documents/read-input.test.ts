@@ -34,6 +34,7 @@ test("a table gives the same records however it is saved", async () => {
     assert.deepEqual(await read(text), ['{"a":"x, ü","b":1.5}', '{"a":"y","b":1234}'], String(text));
   assert.deepEqual(await read("Date,2024-01-01\n\na,b,c\n1,2,3"), ['{"a":1,"b":2,"c":3}']);
   assert.deepEqual(await read("a\n1,5\n2,5"), ['{"a":1.5}', '{"a":2.5}']);
+  assert.deepEqual(await read(",a\nv,x\nw,y"), ['{"column1":"v","a":"x"}', '{"column1":"w","a":"y"}']);
   assert.deepEqual(await read(",a\n0,x\n1,y"), ['{"column1":0,"a":"x"}', '{"column1":1,"a":"y"}']);
 });
 
@@ -54,6 +55,7 @@ test("a mistake or an ambiguity is named before the first record", async () => {
     ['a,b\r\n"x\r\ny",1\r\nz,1,5', /has 2 cells, but line 4 has 3/],
     ["a,b\nx,1\ny", /line 3 has 1/],
     ['a,b\nx,1\n"y,2\nz,3', /row in line 3 does not end/],
+    ['a,b\n1,"x\n2,y\n3,"z"\n4,w', /line 2 has a quote that is not closed/],
     ["a,b\n1,2\n2,3\nTotal,5", /most cells are numbers, but not "Total" in line 4/],
     ["// exported\n[1]", /line 1 has "\/" outside/, json],
     ["a,a\n1,2", /two columns named "a"/],
