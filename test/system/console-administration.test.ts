@@ -148,6 +148,8 @@ async function remedies({ page, quire, url }: Scene): Promise<void> {
   await change(page, "Add partitions", "Add the partitions", { "New number of partitions": "2" });
   await change(page, "Reduce the replicas", "Reduce the replicas");
   await quire.admin.waitForMoves();
+  // The test's client may ask a broker that learns of a change after the console does.
+  await until("the last change", async () => (await orders.describe()).replicas === 1);
   const { settings, partitions, replicas } = await orders.describe();
   assert.deepEqual([settings.retentionBytes, settings.segmentBytes, partitions, replicas], [20 << 20, 10 << 20, 2, 1]);
   assert.equal((await orders.offsets("earliest")).get(0), 1);
@@ -159,7 +161,7 @@ async function remedies({ page, quire, url }: Scene): Promise<void> {
   await change(page, "Rebalance", "Start the moves");
   await until("the move", async () => (await orders.describe()).partitionStates.some((state) => state.replicas[0] !== 1));
   await change(page, "Delete the group", "Delete the group");
-  assert.deepEqual(await quire.queues(), []);
+  await until("the deletion", async () => (await quire.queues()).length === 0);
   await page.getByRole("link", { name: "Brokers", exact: true }).click();
   await change(page, "Drain broker 3", "Drain the broker");
   await change(page, "Resume broker 3", "Resume the broker");
@@ -171,7 +173,7 @@ async function mappings({ page, quire, url }: Scene): Promise<void> {
   await page.goto(`${url}/mqtt?tab=mappings`);
   await change(page, "Map a filter", "Map the filter", { Filter: "shop/#", Topic: "orders" });
   await change(page, "Remove: shop/#", "Remove the mapping");
-  assert.deepEqual((await quire.mqtt().mappings()).mappings, []);
+  await until("the removal", async () => (await quire.mqtt().mappings()).mappings.length === 0);
 }
 
 async function schemas({ page, quire }: Scene): Promise<void> {

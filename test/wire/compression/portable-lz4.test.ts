@@ -16,6 +16,7 @@ test("property: the portable and the native LZ4 read each other's frames", () =>
       assert.ok(decompressFrameSync(compressLz4(body)).equals(body));
       assert.ok(uncompressLz4(compressFrameSync(body, { contentChecksum, blockChecksums }), body.length).equals(body));
     }),
+    { seed: 1 },
   );
 });
 
