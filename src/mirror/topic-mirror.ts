@@ -5,7 +5,7 @@ import { DetailsMirror } from "./details-mirror.js";
 import { at, hasReason, type MirrorContext } from "./mirror-context.js";
 import type { SourceTopic } from "./mirror-source.js";
 import { PartitionMirror } from "./partition-mirror.js";
-import { changedSettings, NOT_TIERED } from "./target-topic.js";
+import { changedSettings, NOT_TIERED, settingsAtLevel } from "./target-topic.js";
 
 /** The number of partitions that are opened at the same time. */
 const OPENED_AT_ONCE = 32;
@@ -58,7 +58,8 @@ export class TopicMirror {
 
   async #followSettings(source: SourceTopic, copy: TopicDescription): Promise<void> {
     const { target, findings } = this.#context;
-    const settings = changedSettings(this.#lacksStore ? withoutTiering(source.settings) : source.settings, copy.settings);
+    const wanted = settingsAtLevel(source.settings, await target.backupCalls());
+    const settings = changedSettings(this.#lacksStore ? withoutTiering(wanted) : wanted, copy.settings);
     try {
       if (settings !== undefined) await at("target", target.topic(copy.name).update({ settings }));
     } catch (thrown) {

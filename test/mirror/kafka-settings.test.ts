@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MIB } from "../../src/base/limits.js";
 import { settingsOfKafkaTopic } from "../../src/mirror/kafka-settings.js";
-import { changedSettings } from "../../src/mirror/target-topic.js";
+import { changedSettings, settingsAtLevel } from "../../src/mirror/target-topic.js";
 
 const settingsOf = (configs: Record<string, string>) => settingsOfKafkaTopic(new Map(Object.entries(configs)));
 
@@ -32,4 +32,12 @@ test("a copy follows the type of timestamps in both directions", () => {
   const withType = (type: string) => settingsOfKafkaTopic(new Map([["message.timestamp.type", type]]));
   const [create, append] = [withType("CreateTime"), withType("LogAppendTime")];
   assert.deepEqual([changedSettings(append, create), changedSettings(create, append)], [{ timestampType: "append" }, { timestampType: "create" }]);
+});
+
+test("a target at the level of release 0.2.0 gets only the settings that it knows", () => {
+  const settings = settingsOf({ "message.timestamp.type": "LogAppendTime", "max.message.bytes": "50000000" });
+  assert.deepEqual(
+    [8, 9].map((featureLevel) => settingsAtLevel(settings, { featureLevel })),
+    [settingsOf({}), settings],
+  );
 });
