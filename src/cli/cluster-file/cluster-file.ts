@@ -40,6 +40,8 @@ export const clusterFileSchema = (): object => ({
 
 /** @throws QuireError INVALID_FIELD */
 export function readClusterFile(path: string): ClusterFile {
+  // The argument parser turns a positional "-" into an empty text.
+  if (path === "") throw new QuireError("INVALID_FIELD", "give the path of a cluster file, or /dev/stdin for a pipe");
   let content: string;
   try {
     content = unicodeText(readSmallFile(path, FILE_BYTES_MAX));

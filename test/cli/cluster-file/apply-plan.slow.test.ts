@@ -76,6 +76,18 @@ test("an export fits the schema, and makes an equal cluster even if every run fa
   assert.deepEqual(await target.apply(file, { prunes: true }), []);
 });
 
+test("an export shows the drift of settings that were never set before", async (t) => {
+  const { quire, apply, exported } = await start(t);
+  await apply("topics: [{ name: a }]");
+  const file = await exported();
+  assert.match(file, /tiered: false/);
+  for (const settings of [{ timestampType: "append" }, { recordBytesMax: 2048 }] as const) {
+    await quire.topic("a").update({ settings });
+    assert.equal((await apply(file)).length, 1);
+    assert.equal(await exported(), file);
+  }
+});
+
 test("a change that the cluster would refuse stops all others before they begin", async (t) => {
   const { apply, exported } = await start(t);
   await apply(EVERYTHING);

@@ -14,6 +14,10 @@ test("the shipped JSON Schema is the one that quire export --schema prints", () 
   assert.deepEqual(JSON.parse(readFileSync("deploy/cluster.schema.json", "utf8")), clusterFileSchema());
 });
 
+test("the error for an empty path says how to read a pipe", () => {
+  assert.throws(() => readClusterFile(""), /stdin for a pipe/);
+});
+
 test("names that look like other values stay text, also for other readers of an export", () => {
   const names = ["no", "007", "1e3", "0x10", "1.10", "null", "true", "2024-01-01", "__proto__", "constructor"];
   for (const name of names) assert.deepEqual(read(`topics:\n  - name: ${name}`), [{ name }]);

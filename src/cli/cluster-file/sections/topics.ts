@@ -54,15 +54,12 @@ const shape = record(
 type Entry = ValueOf<typeof shape>;
 type Found = Entry & TopicDescription;
 
-/** The meaning of the settings that a description lacks until they are set. */
+/** The meaning of the settings that an export omits while they have no effect. */
 const UNSET: TopicSettings = {
   compactionLagMs: 0,
   tombstoneRetentionMs: tombstoneRetentionOf({}),
-  tiered: false,
   localRetentionMs: 0,
   localRetentionBytes: 0,
-  recordBytesMax: 0,
-  timestampType: "create",
 };
 
 export const topicLabel = (name: string): string => `topic ${name}`;
@@ -119,17 +116,20 @@ function setTopic({ wanted, found, differences }: Comparison<Entry, Found>, clus
     return update(found, optionsOf(Object.fromEntries(change) as Entry), cluster);
   }
   const topic = cluster.quire.topic(wanted.name);
+  // Older feature levels refuse `recordBytesMax`, even its default of 0.
+  const { recordBytesMax, ...others } = wanted;
+  const options = optionsOf(recordBytesMax === 0 ? others : wanted);
   return {
     needs: [may("create", "topic", wanted.name)],
-    rehearse: () => topic.create({ ...optionsOf(wanted), validateOnly: true }),
-    run: () => topic.create(optionsOf(wanted)),
+    rehearse: () => topic.create({ ...options, validateOnly: true }),
+    run: () => topic.create(options),
   };
 }
 
-/** A local limit needs `tiered` beside it, because it would otherwise turn tiering on in another cluster. */
+/** Includes the settings that were never set. An export without them would hide their drift, and get the defaults of another cluster. */
 function foundOf(topic: TopicDescription): Found {
-  const { tiered = false, ...settings } = topic.settings;
-  return { ...topic, cleanup: "delete", ...settings, ...((tiered || turnsTieringOn(settings)) && { tiered }) };
+  const localLimits = topic.settings.tiered === true && { localRetentionMs: 0, localRetentionBytes: 0 };
+  return { ...topic, cleanup: "delete", tiered: false, recordBytesMax: 0, timestampType: "create", ...localLimits, ...topic.settings };
 }
 
 function withImplied(wanted: Entry, found: Found): Entry {
