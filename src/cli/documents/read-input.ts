@@ -32,6 +32,8 @@ function kindOf(start: string, { fileName, format }: InputOptions): DocumentKind
   const needsObjects = format.kind === "record" || (format.kind === "field" && !/^\d+$/.test(format.field));
   const isJsonFile = /\.json$/i.test(fileName);
   if (first === "[" || (needsObjects && /^\[\s*[{\]]/.test(first)) || (first === "{" && (needsObjects || isJsonFile))) return "json";
+  // Without a second line, the first one may only be cut off by the end of the chunk.
+  if (second !== undefined && /^\[\s*\{(.*,)?$/.test(first)) return "json";
   if (isJsonFile && /^[[/`]/.test(first)) return first.endsWith("]") && second?.startsWith("[") ? "lines" : "json";
   if (format.kind === "record" || first.startsWith("{")) return "lines";
   if (/\.[ct]sv$/i.test(fileName)) return format.kind === "value" ? "csv-or-lines" : "csv";

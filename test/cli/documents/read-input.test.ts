@@ -38,6 +38,12 @@ test("a table gives the same records however it is saved", async () => {
   assert.deepEqual(await read(",a\n0,x\n1,y"), ['{"column1":0,"a":"x"}', '{"column1":1,"a":"y"}']);
 });
 
+test("a piped array of objects that spans lines is not sent as fragments", async () => {
+  for (const text of ['[{"a":1},\n {"a":2}]\n', '[ {\n "a": 1\n}, {\n "a": 2\n} ]']) assert.deepEqual(await read(text, pipe), ['{"a":1}', '{"a":2}']);
+  const lines = ['[{"a":1},{"a":2}]', '[{"a":3}]'];
+  for (const chunkBytes of [9, 1_000]) assert.deepEqual(await read(lines.join("\n"), pipe, chunkBytes), lines);
+});
+
 test("a column has one type, and ids stay text", async () => {
   for (const id of ["007", "+4930123", "9007199254740993", "12e3", "192.168.100.200", "01/02/2024", "n/a", "-", "."])
     assert.deepEqual(await read(`a;__proto__\n1;TRUE\n${id};`), ['{"a":"1","__proto__":true}', `{"a":"${id}","__proto__":null}`]);
