@@ -8,6 +8,8 @@ const SAMPLE_ROWS = 200;
 const TITLE_ROWS_MAX = 10;
 /** Numbers, dates, times, mail addresses, URLs and JSON are no names of columns. */
 const VALUE = /^[-+]?\d[\d\s.,:/TZ+-]*$|^[^\s@]+@[^\s@]+$|^\w+:\/\/|^\{/;
+/** Years and dates may name columns of other numbers. */
+const PERIOD = /^(19|20)\d\d(-\d\d)*$/;
 
 export interface LayoutChoices {
   readonly delimiter?: string | undefined;
@@ -52,7 +54,7 @@ export async function findLayout(text: HeldText, choices: LayoutChoices): Promis
     throw refusal(`the header may be in line ${header.line} or in line ${next.line}; choose one, such as --header-line ${next.line}`);
   }
   const others = rows.slice(headerAt + 1).filter((row) => !repeats(row, header));
-  const shapeOf = ({ cells }: Row): string => String(cells.map((cell) => VALUE.test(cell.trim())));
+  const shapeOf = ({ cells }: Row): string => String(cells.map((cell) => [VALUE, PERIOD].map((kind) => kind.test(cell.trim()))));
   const lacksHeader = others.slice(0, 2).every((row) => shapeOf(row) === shapeOf(header));
   return {
     ...layout,

@@ -21,8 +21,16 @@ export async function* readInput(input: AsyncIterable<Buffer | string>, options:
     yield* { [Symbol.asyncIterator]: () => rest };
   };
   const [decoded, kind] = [{ encoding, chunks: all() }, options.kind ?? kindOf(start.toString().trim(), options)];
+  const likely = kind === "lines" && options.kind === undefined && options.format.kind === "value" && likelyKind(start.toString().trimStart());
+  if (likely) options.say(`Each line is sent unchanged. If the input is ${likely.toUpperCase()}, use --format ${likely}.`);
   if (kind === "lines") yield* numbered(decodedLines(decoded, INPUT_BYTES_MAX));
   else yield* (await import("./read-document.js")).readDocument(decoded, kind, options);
+}
+
+/** Recognises a line of names, and the beginning of an array of objects or of an object with several lines. */
+function likelyKind(start: string): DocumentKind | undefined {
+  if (/^(\{\s*\n|\[\s*\{)/.test(start)) return "json";
+  return /^"?\p{L}[\p{L}\w "]*([,;\t]"?\p{L}[\p{L}\w "]*)+[\r\n]/u.test(start) ? "csv" : undefined;
 }
 
 /** A pipe may never end, and its lines may look like anything. So it is a document only if its first line cannot be the record that was meant. */

@@ -64,6 +64,7 @@ test("a mistake or an ambiguity is named before the first record", async () => {
     ['a,b\n1,"x\n2,y\n3,"z"\n4,w', /line 2 has a quote that is not closed/],
     ["a,b\n1,2\n2,3\nTotal,5", /most cells are numbers, but not "Total" in line 4/],
     ["// exported\n[1]", /line 1 has "\/" outside/, json],
+    ["country,2023,2024\nPeru,5,7", /--header-line 1/],
     ["a,a\n1,2", /two columns named "a"/],
     ["a,b\n1,2\na,b\n3,4", /line 3 repeats the header/],
     ["b,c\n1,2", /no column is named "a"; line 1 has "b","c"/, keyed],
@@ -119,4 +120,13 @@ test("a text beyond the limit for memory can be read several times", async () =>
   await text.fill({ encoding: "utf-8", chunks: Readable.from(["ab", "cd", "e"].map((part) => Buffer.from(part))) });
   for (const _ of [1, 2]) assert.equal((await Readable.from(text.chunks()).toArray()).join(""), "abcde");
   await text.close();
+});
+
+test("piped lines that look like a document get a hint", async () => {
+  const said: string[] = [];
+  for (const text of ["id;name\n1;x", '{\n"a":1}', "hello, world\n", '{"a":1}\n']) await read(text, { ...pipe, say: (message) => said.push(message) });
+  assert.deepEqual(
+    said.map((message) => message.split("--format ")[1]),
+    ["csv.", "json."],
+  );
 });
