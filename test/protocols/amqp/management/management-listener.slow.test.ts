@@ -157,6 +157,6 @@ test("a large body is refused before it is sent, a small one is asked for, and b
   assert.match(String(await once(small, "data")), /^HTTP\/1.1 100/);
   small.write("{}");
   assert.match(await text(small), /^HTTP\/1.1 201/);
-  assert.match(await text(open("AMQP\0\0\t\x01")), /^HTTP\/1.1 400/);
+  assert.match(await text(open("\x01not HTTP\r\n")), /^HTTP\/1.1 400/);
   assert.equal(await status("GET whoami"), 200);
 });
