@@ -41,8 +41,17 @@ const requests: Readonly<Record<string, object>> = {
   "AdminService.GetTopic": { name: TOPIC },
   "AdminService.ListTopics": { page_size: 10, page_token: "", name_prefix: "" },
   "AdminService.UpdateTopic": {
-    topic: { name: TOPIC, partitions: 3, write_quorum: 2, read_quorum: 2, settings: { ...settings, flush_mode: 1 } },
-    update_mask: { paths: ["partitions", "write_quorum", "read_quorum", "settings.flush_mode", ...Object.keys(settings).map((name) => `settings.${name}`)] },
+    topic: { name: TOPIC, partitions: 3, write_quorum: 2, read_quorum: 2, settings: { ...settings, flush_mode: 1, timestamp_type: 1 } },
+    update_mask: {
+      paths: [
+        "partitions",
+        "write_quorum",
+        "read_quorum",
+        "settings.flush_mode",
+        "settings.timestamp_type",
+        ...Object.keys(settings).map((name) => `settings.${name}`),
+      ],
+    },
   },
   "AdminService.DeleteTopic": { name: "none" },
   "AdminService.TransferLeader": { ...at, node_id: 1 },
@@ -149,7 +158,7 @@ const UNCHECKED = [
 
 const SET_BY_BROKER = /^(topic\.(partition_states|amqp_queue)|schedule\.held_by)/;
 /** An update ignores fields that are not in its mask. */
-const isIgnored = (method: string, field: string): boolean => method.endsWith("UpdateTopic") && field === "topic.replicas";
+const isIgnored = (method: string, field: string): boolean => method.endsWith("UpdateTopic") && /^topic\.(replicas$|settings\.kafka_configs)/.test(field);
 
 interface Case {
   readonly field: string;
