@@ -3,12 +3,12 @@ import { QuireError } from "../base/errors.js";
 import { limits, MIB } from "../base/limits.js";
 import { Compression } from "../base/records/record-batch.js";
 import { bytesBesideValue, keyHash, type RecordCodec, type RecordLayout } from "../broker/formats/record-codec.js";
-import { withAppendTime } from "../protocols/kafka/records/batch-header.js";
 import { DeltaClearing } from "../wire/codecs/delta-clearing.js";
 import { RecordsCursor, RecordsEncoder } from "../wire/codecs/records-codec.js";
 import { codecName, hasNativeZstd, loadCodec } from "../wire/compression/codecs.js";
 import { uncompressBatch } from "../wire/compression/uncompress-batch.js";
 import { kafkaToRecords } from "../wire/kafka-batches/kafka-to-records.js";
+import { withAppendTime } from "../wire/kafka-batches/with-append-time.js";
 
 const SLICE_BYTES = MIB;
 

@@ -1,8 +1,8 @@
 /** Finds the batches in a Fetch response that a consumer with `read_committed` passes to its program. */
 import { QuireError } from "../../../base/errors.js";
 import { KafkaBatchAt as At, KAFKA_MAGIC, KafkaAttribute, kafkaAttributesOf, readInt64BE } from "../../../base/records/kafka-batch.js";
+import { crc32c } from "../../../wire/kafka-batches/crc32c.js";
 import { KafkaCursor } from "../../../wire/kafka-batches/kafka-cursor.js";
-import { crc32c } from "../records/crc32c.js";
 import type { AbortedTransaction } from "./generated/fetch.js";
 
 export interface FetchedBatch {

@@ -1,5 +1,5 @@
-import { KafkaBatchAt as At, KAFKA_MAGIC, KafkaAttribute, writeInt64BE } from "../../../base/records/kafka-batch.js";
-import { crc32c } from "./crc32c.js";
+import { KafkaBatchAt as At, KAFKA_MAGIC, writeInt64BE } from "../../../base/records/kafka-batch.js";
+import { crc32c } from "../../../wire/kafka-batches/crc32c.js";
 
 export interface BatchHeader {
   readonly baseOffset: number;
@@ -28,15 +28,6 @@ export function writeBatchHeader(batch: Buffer, header: BatchHeader): Buffer {
   batch.writeInt16BE(NONE, At.producerEpoch);
   batch.writeInt32BE(NONE, At.baseSequence);
   batch.writeInt32BE(header.recordCount, At.recordCount);
-  batch.writeUInt32BE(crc32c(batch.subarray(At.attributes)), At.crc);
-  return batch;
-}
-
-/** Returns a copy of a batch with `LogAppendTime`. Readers then ignore the timestamps in its records, so it need not be unpacked. */
-export function withAppendTime(original: Buffer, timeMs: number): Buffer {
-  const batch = Buffer.from(original);
-  batch.writeInt16BE(batch.readInt16BE(At.attributes) | KafkaAttribute.logAppendTime, At.attributes);
-  writeInt64BE(batch, At.maxTimestamp, timeMs);
   batch.writeUInt32BE(crc32c(batch.subarray(At.attributes)), At.crc);
   return batch;
 }

@@ -12,8 +12,8 @@ import {
 } from "../../../base/records/kafka-batch.js";
 import { Compression } from "../../../base/records/record-batch.js";
 import type { KafkaRecords, OfferedBatch } from "../../../broker/data-plane-port.js";
+import { crc32c } from "../../../wire/kafka-batches/crc32c.js";
 import { KafkaCursor } from "../../../wire/kafka-batches/kafka-cursor.js";
-import { crc32c } from "./crc32c.js";
 
 export interface OfferedKafkaBatch extends OfferedBatch {
   readonly kafka: KafkaRecords;

@@ -69,7 +69,16 @@ function broker() {
     const permissions = { allows: (permission: Permission) => allows(user.rules, permission) };
     const may: KafkaCall["may"] = async (operation, resource, name) => permissions.allows({ operation, resource, name });
     const caller = { principal: "user", address: "10.0.0.7:5000" };
-    const call = { ...ownCall(() => 30_000, connection.signal), caller, permissions, may, version, clientId: "app", auditChange() {} } as unknown as KafkaCall;
+    const call = {
+      ...ownCall(() => 30_000, connection.signal),
+      caller,
+      permissions,
+      may,
+      version,
+      connection,
+      clientId: "app",
+      auditChange() {},
+    } as unknown as KafkaCall;
     const header = { apiVersion: version, correlationId: 1, clientId: "app" };
     const received = readerOf(encodeRequest(client, header, request));
     readRequestHeader(received);
