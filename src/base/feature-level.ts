@@ -34,6 +34,9 @@ export const MACHINES_LEVEL = 8;
 
 export const MERGED_BATCHES_LEVEL = 8;
 
+/** Leaders also merge Kafka batches, compressed batches, and batches with job options or append times. */
+export const MERGED_KINDS_LEVEL = 9;
+
 /** A removal that leaves too few machines or racks is refused, unless the operator allows it. Brokers of lower levels would drop that permission. */
 export const DOMAIN_CHECK_LEVEL = 9;
 

@@ -25,7 +25,7 @@ export const limits = {
   batchRecords: 1_000_000,
   /** Maximum size of a batch that a leader merges with others. For a larger one, the copy costs more than the shared entry saves. */
   mergedPartBytes: 8 * KIB,
-  mergedBatchBytes: 64 * KIB,
+  mergedBatchBytes: 128 * KIB,
   /** Maximum distance of a part's base timestamp from that of the first part, because a search by time finds whole batches. */
   mergedSpreadMs: 1_000,
   /** Maximum number of records in an `Append` request whose response has a result for each record. */

@@ -128,7 +128,12 @@ export class LocalDataPlane implements DataPlane {
     this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups });
     this.transactions = new LocalTransactions({ ...options, ...this.#confirm, groupOffsets: this.#groupOffsets, queues: this.queues });
     this.kafkaGroups = new LocalKafkaGroups({ ...options, ...this.#confirm, settings: options.kafkaGroupSettings ?? defaultKafkaGroupSettings });
-    const modules = { queues: this.queues, transactions: this.transactions, refusedBatches: new RefusedBatches(clock), mergers: new BatchMergers() };
+    const modules = {
+      queues: this.queues,
+      transactions: this.transactions,
+      refusedBatches: new RefusedBatches(clock),
+      mergers: new BatchMergers(options.records),
+    };
     const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
     const onCommitted = (bytes: number, tookMs: number): void => {

@@ -7,6 +7,7 @@ import { DeltaClearing } from "../wire/codecs/delta-clearing.js";
 import { RecordsCursor, RecordsEncoder } from "../wire/codecs/records-codec.js";
 import { codecName, hasNativeZstd, loadCodec } from "../wire/compression/codecs.js";
 import { uncompressBatch } from "../wire/compression/uncompress-batch.js";
+import { crc32c } from "../wire/kafka-batches/crc32c.js";
 import { kafkaToRecords } from "../wire/kafka-batches/kafka-to-records.js";
 import { withAppendTime } from "../wire/kafka-batches/with-append-time.js";
 
@@ -19,6 +20,8 @@ export const recordCodec: RecordCodec = {
   fromKafka: (batch, pause) => kafkaToRecords(`the batch at offset ${batch.baseOffset}`, batch, pause),
 
   gzip: async (body) => (await loadCodec("gzip")).compress(body),
+
+  crc32c,
 
   cursor: (body) => new RecordsCursor(body),
 

@@ -58,6 +58,8 @@ export interface RecordCodec {
   /** Returns the records of a Kafka batch, uncompressed and in Quire's format. Awaits `pause` now and then. @throws QuireError as `uncompress` */
   fromKafka(batch: KafkaRecordBatch, pause: () => Promise<void>): Promise<Buffer>;
   gzip(body: Buffer): Promise<Buffer>;
+  /** The checksum of Kafka's batches. */
+  crc32c(bytes: Buffer): number;
   cursor(body: Buffer): RecordCursor;
   /** Returns the records with timestamp deltas of 0, at the same size. @throws QuireError CORRUPT_BATCH */
   clearDeltas(body: Buffer): Buffer;

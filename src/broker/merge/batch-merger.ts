@@ -1,20 +1,20 @@
 import { QuireError } from "../../base/errors.js";
-import { offset, type Term } from "../../base/ids.js";
+import { type Offset, offset, type Term } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
-import { EntryKind } from "../../base/records/entry-kind.js";
-import { Compression, type RecordBatchHeader } from "../../base/records/record-batch.js";
+import type { RecordBatchHeader } from "../../base/records/record-batch.js";
 import type { Committed, Placed, Proposal, Replica } from "../../replica/replica-ports.js";
 import type { ProduceRequest } from "../data-plane-port.js";
-import { encodeMergedIndex } from "../formats/merged-index.js";
-import { type EncodedBatch, isMergeable, mergedBytesMax, mergeRecords } from "./merge-records.js";
+import type { RecordCodec } from "../formats/record-codec.js";
+import { type EncodedBatch, mergedBytesMax } from "./merge-records.js";
+import { areAlike, isPart, mergedEntry } from "./waiting-parts.js";
 
 /** An admitted batch. Its callbacks are those of `Replica.propose`, with the offset of the batch's own first record. */
 export interface AdmittedBatch {
   readonly proposal: Proposal & EncodedBatch;
   /** Called with true when the batch begins to wait in the merger, and with false just before it is proposed. */
   waits(isWaiting: boolean): void;
-  placed(at: Placed): void;
-  onDisk(at: Placed): void;
+  placed(term: Term): void;
+  onDisk(term: Term, baseOffset: Offset): void;
   settle(outcome: Committed | Error): void;
 }
 
@@ -31,11 +31,13 @@ interface EntryProgress {
 export class BatchMerger {
   readonly term: Term;
   readonly #replica: Replica;
+  readonly #records: RecordCodec;
   #waiting: AdmittedBatch[] = [];
   #waitingBytes = 0;
   #newest: EntryProgress = { stage: "done", failure: undefined };
 
-  constructor(replica: Replica) {
+  constructor(replica: Replica, records: RecordCodec) {
+    this.#records = records;
     this.#replica = replica;
     this.term = replica.term;
   }
@@ -49,11 +51,11 @@ export class BatchMerger {
   makeWay(request: ProduceRequest, batch: RecordBatchHeader, bytesMax: number): boolean | Error {
     if (this.#newest.stage !== "writing" && this.#waiting.length === 0) return false;
     const encoded = { batch, body: request.batch.body };
-    const mayWait = bytesMax > 0 && isPlain(request) && encoded.body.length <= limits.mergedPartBytes && isMergeable(encoded);
-    const first = this.#waiting[0]?.proposal.batch;
+    const mayWait = bytesMax > 0 && isPart(request, encoded);
+    const first = this.#waiting[0]?.proposal;
     if (first === undefined) return mayWait;
     const fits = this.#waitingBytes + mergedBytesMax(encoded) <= Math.min(bytesMax, limits.mergedBatchBytes);
-    if (mayWait && fits && areAlike(first, batch)) return true;
+    if (mayWait && fits && areAlike(first, request, batch)) return true;
     return this.flush() ?? mayWait;
   }
 
@@ -78,20 +80,20 @@ export class BatchMerger {
       if (outcome instanceof Error) {
         entry.failure = outcome;
         for (const part of parts) part.settle(outcome);
-      } else forEachAt(parts, outcome, (part, at) => part.settle(at));
+      } else forEachAt(parts, outcome, settleAt);
       this.#written(entry);
     };
     const placed = (position: Placed): void => {
       entry.stage = "writing";
-      forEachAt(parts, position, (part, at) => part.placed(at));
+      for (const part of parts) part.placed(position.term);
     };
     const onDisk = (position: Placed): void => {
-      forEachAt(parts, position, (part, at) => part.onDisk(at));
+      forEachAt(parts, position, onDiskAt);
       this.#written(entry);
     };
     // The sequences were checked against the log of this term, and another leader may have appended the same batches since.
     if (this.#replica.term !== this.term) settle(new QuireError("LEADER_UNKNOWN", "the partition has had an election; send the batch again"));
-    else this.#replica.propose(proposalOf(parts), settle, { placed, onDisk });
+    else this.#replica.propose(proposalOf(parts, this.#records), settle, { placed, onDisk });
     return entry.failure;
   }
 
@@ -104,36 +106,40 @@ export class BatchMerger {
 /** The mergers of the partitions that this broker leads. */
 export class BatchMergers {
   readonly #mergers = new WeakMap<Replica, BatchMerger>();
+  readonly #records: RecordCodec;
+
+  constructor(records: RecordCodec) {
+    this.#records = records;
+  }
 
   of(replica: Replica): BatchMerger {
     const known = this.#mergers.get(replica);
     if (known?.term === replica.term) return known;
-    const merger = new BatchMerger(replica);
+    const merger = new BatchMerger(replica, this.#records);
     this.#mergers.set(replica, merger);
     known?.flush();
     return merger;
   }
 }
 
-/** Whether the entry of a batch needs nothing but its records and its producer. */
-const isPlain = ({ batch, jobs, isTransactional }: ProduceRequest): boolean =>
-  batch.compression === Compression.none && batch.kafka === undefined && jobs === undefined && isTransactional !== true;
-
-const areAlike = (a: RecordBatchHeader, b: RecordBatchHeader): boolean =>
-  a.priority === b.priority && Math.abs(a.baseTimestampMs - b.baseTimestampMs) <= limits.mergedSpreadMs;
-
-function proposalOf(parts: readonly AdmittedBatch[]): Proposal {
+function proposalOf(parts: readonly AdmittedBatch[], records: RecordCodec): Proposal {
   if (parts.length === 1) return (parts[0] as AdmittedBatch).proposal;
-  const { batch, body } = mergeRecords(parts.map(({ proposal }) => proposal));
-  const recordIndex = encodeMergedIndex(parts.map(({ proposal }) => proposal.batch));
-  return { kind: EntryKind.records, batch, recordIndex, isTransactional: undefined, bodyFormat: undefined, body };
+  return mergedEntry(
+    parts.map(({ proposal }) => proposal),
+    records,
+  );
 }
 
-/** Calls `visit` with each part and its position: that of the entry, with the part's own base offset. */
-function forEachAt<At extends Placed>(parts: readonly AdmittedBatch[], entry: At, visit: (part: AdmittedBatch, at: At) => void): void {
+const onDiskAt = (part: AdmittedBatch, { term }: Placed, baseOffset: Offset): void => part.onDisk(term, baseOffset);
+
+const settleAt = (part: AdmittedBatch, { index, term, replicasOnDisk }: Committed, baseOffset: Offset): void =>
+  part.settle({ index, term, baseOffset, replicasOnDisk });
+
+/** Calls `visit` with each part, the position of the entry, and the part's own base offset. */
+function forEachAt<At extends Placed>(parts: readonly AdmittedBatch[], entry: At, visit: (part: AdmittedBatch, entry: At, baseOffset: Offset) => void): void {
   let records = 0;
   for (const part of parts) {
-    visit(part, records === 0 ? entry : { ...entry, baseOffset: offset(entry.baseOffset + records) });
+    visit(part, entry, offset(entry.baseOffset + records));
     records += part.proposal.batch.recordCount;
   }
 }

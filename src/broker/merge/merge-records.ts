@@ -1,6 +1,6 @@
 /** Joins the bodies of batches to one `Records` message (records.proto). Keys, values and headers keep their bytes, and only the timestamps are encoded again. */
-import { isUtf8 } from "node:buffer";
 import { plainHeader, type RecordBatchHeader } from "../../base/records/record-batch.js";
+import { fromZigzag, isText, read, toZigzag, varint, varintBytes, writeVarint } from "./varints.js";
 
 export interface EncodedBatch {
   readonly batch: RecordBatchHeader;
@@ -10,9 +10,7 @@ export interface EncodedBatch {
 const RECORD = 0x0a;
 const RecordField = { key: 0x0a, value: 0x12, header: 0x1a, timestampDelta: 0x20 } as const;
 const HeaderField = { key: 0x0a, value: 0x12, isNull: 0x18 } as const;
-/** Numbers of up to four bytes fit into V8's small integers. They cover timestamps within 37 hours of the base. */
-const VARINT_BYTES_MAX = 4;
-/** A record may gain the tag and five bytes of a timestamp, and a byte of length. */
+/** A record may gain the tag and five bytes of a timestamp, and a byte of length. In Kafka's format: four of a timestamp, two of an offset, and one of length. */
 const RECORD_GROWTH_BYTES_MAX = 7;
 
 /** Returns the most bytes that a batch can take in a merged body. */
@@ -25,29 +23,37 @@ export const mergedBytesMax = ({ batch, body }: EncodedBatch): number => body.le
 export function isMergeable({ batch, body }: EncodedBatch): boolean {
   for (let at = 0; at < body.length; ) {
     const end = body[at] === RECORD ? spanEnd(body, at + 1, body.length) : -1;
-    const deltaAt = end < 0 ? -1 : checkedFieldsEnd(body, next, end);
+    const deltaAt = end < 0 ? -1 : checkedFieldsEnd(body, read.end, end);
     if (deltaAt < 0) return false;
     if (deltaAt < end) {
       const zigzag = varint(body, deltaAt + 1);
       const timestampMs = batch.baseTimestampMs + fromZigzag(zigzag);
-      if (zigzag < 0 || next !== end || timestampMs < 0 || timestampMs > batch.maxTimestampMs) return false;
+      if (zigzag < 0 || read.end !== end || timestampMs < 0 || timestampMs > batch.maxTimestampMs) return false;
     }
     at = end;
   }
   return true;
 }
 
-/** Returns one batch without a producer, with the records of all parts. The parts must be mergeable, with one priority and base timestamps within hours. */
-export function mergeRecords(parts: readonly EncodedBatch[]): EncodedBatch {
-  const about = { recordCount: 0, baseTimestampMs: Number.POSITIVE_INFINITY, maxTimestampMs: 0 };
-  let bytesMax = 0;
+export interface RecordsSummary extends Pick<RecordBatchHeader, "recordCount" | "baseTimestampMs" | "maxTimestampMs"> {
+  readonly bytesMax: number;
+}
+
+export function summaryOf(parts: readonly EncodedBatch[]): RecordsSummary {
+  const about = { recordCount: 0, baseTimestampMs: Number.POSITIVE_INFINITY, maxTimestampMs: 0, bytesMax: 0 };
   for (const part of parts) {
     about.recordCount += part.batch.recordCount;
     about.baseTimestampMs = Math.min(about.baseTimestampMs, part.batch.baseTimestampMs);
     about.maxTimestampMs = Math.max(about.maxTimestampMs, part.batch.maxTimestampMs);
-    bytesMax += mergedBytesMax(part);
+    about.bytesMax += mergedBytesMax(part);
   }
-  const into = Buffer.allocUnsafe(bytesMax);
+  return about;
+}
+
+/** Returns one batch without a producer, with the records of all parts. The parts must be mergeable, with one priority and base timestamps within hours. */
+export function mergeRecords(parts: readonly EncodedBatch[]): EncodedBatch {
+  const about = summaryOf(parts);
+  const into = Buffer.allocUnsafe(about.bytesMax);
   let length = 0;
   for (const { batch, body } of parts) length = writeShifted(into, length, body, batch.baseTimestampMs - about.baseTimestampMs);
   const body = into.subarray(0, length);
@@ -60,7 +66,7 @@ function writeShifted(into: Buffer, from: number, body: Buffer, shiftMs: number)
   let to = from;
   for (let at = 0; at < body.length; ) {
     const end = spanEnd(body, at + 1, body.length);
-    const start = next;
+    const start = read.end;
     let deltaAt = start;
     while (deltaAt < end && body[deltaAt] !== RecordField.timestampDelta) deltaAt = spanEnd(body, deltaAt + 1, end);
     const zigzag = toZigzag(shiftMs + (deltaAt < end ? fromZigzag(varint(body, deltaAt + 1)) : 0));
@@ -81,7 +87,7 @@ function checkedFieldsEnd(body: Buffer, start: number, end: number): number {
     const tag = body[at];
     if (tag !== RecordField.key && tag !== RecordField.value && tag !== RecordField.header) return -1;
     at = spanEnd(body, at + 1, end);
-    if (at < 0 || (tag === RecordField.header && !isHeader(body, next, at))) return -1;
+    if (at < 0 || (tag === RecordField.header && !isHeader(body, read.end, at))) return -1;
   }
   return at;
 }
@@ -89,48 +95,16 @@ function checkedFieldsEnd(body: Buffer, start: number, end: number): number {
 function isHeader(body: Buffer, start: number, end: number): boolean {
   for (let at = start; at < end; ) {
     const tag = body[at];
-    if (tag === HeaderField.isNull) at = varint(body, at + 1) < 0 || next > end ? -1 : next;
+    if (tag === HeaderField.isNull) at = varint(body, at + 1) < 0 || read.end > end ? -1 : read.end;
     else at = tag === HeaderField.key || tag === HeaderField.value ? spanEnd(body, at + 1, end) : -1;
     // Generated decoders refuse a string that is not UTF-8.
-    if (at < 0 || (tag === HeaderField.key && !isText(body, next, at))) return false;
+    if (at < 0 || (tag === HeaderField.key && !isText(body, read.end, at))) return false;
   }
   return true;
 }
 
-function isText(body: Buffer, start: number, end: number): boolean {
-  for (let at = start; at < end; at++) if ((body[at] as number) >= 0x80) return isUtf8(body.subarray(start, end));
-  return true;
-}
-
-/** The position after the varint that was read last. Returning it too would allocate an object for each field. */
-let next = 0;
-
-/** Returns the varint at `at` and sets `next`. Returns -1 if the varint is cut off or too long. */
-function varint(body: Buffer, at: number): number {
-  let value = 0;
-  for (let count = 0; count < VARINT_BYTES_MAX && at + count < body.length; count++) {
-    const byte = body[at + count] as number;
-    value |= (byte & 0x7f) << (7 * count);
-    next = at + count + 1;
-    if (byte < 0x80) return value;
-  }
-  return -1;
-}
-
-/** Returns the end of the bytes whose length is at `at`, and sets `next` to their start. Returns -1 if they exceed `limit`. */
+/** Returns the end of the bytes whose length is at `at`, and sets `read.end` to their start. Returns -1 if they exceed `limit`. */
 function spanEnd(body: Buffer, at: number, limit: number): number {
   const length = varint(body, at);
-  return length < 0 || next + length > limit ? -1 : next + length;
+  return length < 0 || read.end + length > limit ? -1 : read.end + length;
 }
-
-function writeVarint(into: Buffer, from: number, value: number): number {
-  let at = from;
-  let rest = value;
-  for (; rest >= 0x80; rest >>>= 7) into[at++] = (rest & 0x7f) | 0x80;
-  into[at] = rest;
-  return at + 1;
-}
-
-const varintBytes = (value: number): number => Math.ceil((32 - Math.clz32(value | 1)) / 7);
-const toZigzag = (value: number): number => (value << 1) ^ (value >> 31);
-const fromZigzag = (zigzag: number): number => (zigzag >>> 1) ^ -(zigzag & 1);

@@ -76,8 +76,10 @@ export function checkOnlyValuesLarge(cursor: RecordCursor): void {
 export const omitsLargestTimestamp = ({ maxTimestampMs, compression, kafka }: OfferedBatch): boolean =>
   maxTimestampMs === 0 && compression === Compression.none && kafka === undefined;
 
+const COMPRESSIONS = Object.values(Compression);
+
 function checkCompression(code: number): CompressionCode {
-  for (const known of Object.values(Compression)) if (known === code) return known;
+  for (const known of COMPRESSIONS) if (known === code) return known;
   return refuse("UNSUPPORTED", "compression", `this broker does not know compression ${code}; use 0 (none), 1 (gzip), 2 (lz4) or 3 (zstd)`, {
     compression: code,
   });

@@ -1,7 +1,7 @@
 import { InvariantError } from "../../base/assert.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { MERGED_BATCHES_LEVEL } from "../../base/feature-level.js";
-import { type NodeId, offset, type Term } from "../../base/ids.js";
+import { MERGED_BATCHES_LEVEL, MERGED_KINDS_LEVEL } from "../../base/feature-level.js";
+import { type NodeId, type Offset, offset, type Term } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import type { Duplicate } from "../../base/queues/job-options.js";
@@ -11,12 +11,12 @@ import { metadataNotRead, readOnlyTopic } from "../../base/refusals.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
 import { filledBatchBytesOf, isLarge, sizeLimitsOf } from "../../base/topics/size-limits.js";
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
-import { type Committed, EntryKind, type Placed, type Replica } from "../../replica/replica-ports.js";
+import { type Committed, EntryKind, type Replica } from "../../replica/replica-ports.js";
 import { checkKeys } from "../compaction/check-keys.js";
 import type { OfferedBatch, PreparedRequest, ProduceRequest, ProduceResult } from "../data-plane-port.js";
 import type { RecordCodec } from "../formats/record-codec.js";
 import { largestTimestampMs } from "../formats/record-times.js";
-import type { BatchMerger, BatchMergers } from "../merge/batch-merger.js";
+import type { AdmittedBatch, BatchMerger, BatchMergers } from "../merge/batch-merger.js";
 import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
 import type { Expiring, Slot } from "../partition/deadlines.js";
 import type { ModuleLeaderships } from "../partition/module-leaderships.js";
@@ -112,9 +112,9 @@ export function produce(options: ProduceOptions, request: PreparedRequest, answe
     return undefined;
   }
   if (admission.kind === "next") request.onStampUsed?.();
-  const pending = new PendingProduce(options, request, done);
-  if (admission.kind === "next") pending.propose(admitted);
-  else pending.follow(admitted, admission.original);
+  const pending = new PendingProduce(options, request, admitted, done);
+  if (admission.kind === "next") pending.propose();
+  else pending.follow(admission.original);
   return pending.placedIn;
 }
 
@@ -189,7 +189,8 @@ function admit(options: ProduceOptions, request: PreparedRequest, transaction: A
   if (omitsLargestTimestamp(request.batch))
     Object.assign(batch, { maxTimestampMs: largestTimestampMs(batch.baseTimestampMs, options.records.cursor(request.batch.body)) });
   const merger = options.mergers.of(replica);
-  const mayMerge = options.view.featureLevel >= MERGED_BATCHES_LEVEL && request.onStampUsed === undefined;
+  const mayMerge =
+    options.view.featureLevel >= (request.batch.kafka === undefined ? MERGED_BATCHES_LEVEL : MERGED_KINDS_LEVEL) && request.onStampUsed === undefined;
   const mayWait = merger.makeWay(request, batch, mayMerge ? filledBatchBytesOf(options, topic.settings) : 0);
   if (mayWait instanceof Error) throw partitions.explain(request, mayWait);
   if (request.isTransactional === true) options.transactions.participant(request, replica);
@@ -297,63 +298,76 @@ export function checkRoom(
  * An admitted batch, with the callback for its outcome. The callback is called once: when the batch meets the condition of `acks`, when it has failed, or at
  * the deadline.
  */
-class PendingProduce implements Expiring {
+class PendingProduce implements Expiring, AdmittedBatch {
+  readonly proposal: AdmittedBatch["proposal"];
   readonly #options: ProduceOptions;
   readonly #request: ProduceRequest;
+  readonly #admitted: Admitted;
+  readonly #admittedMs: number;
   readonly #slot: Slot;
+  #begun: PendingBatch | undefined;
   #done: Done | undefined;
   /** The term in which the leader has accepted the batch; undefined until then. */
   placedIn: Term | undefined;
 
-  constructor(options: ProduceOptions, request: ProduceRequest, done: Done) {
+  constructor(options: ProduceOptions, request: ProduceRequest, admitted: Admitted, done: Done) {
+    const { batch, indexed } = admitted;
+    const { body, kafka } = request.batch;
+    const bodyFormat = kafka && BodyFormat.kafkaBatch;
+    this.proposal = { kind: EntryKind.records, batch, recordIndex: indexed?.recordIndex, isTransactional: request.isTransactional, bodyFormat, body };
+    this.#admitted = admitted;
+    this.#admittedMs = options.clock.monotonicMs();
     this.#options = options;
     this.#request = request;
     this.#done = done;
     this.#slot = options.deadlines.add(this, request.timeoutMs);
   }
 
-  propose({ replica, batch, sequences, indexed, reservation, merger, mayWait }: Admitted): void {
-    const { isTransactional, acks } = this.#request;
-    const { body, kafka } = this.#request.batch;
-    const bodyFormat = kafka && BodyFormat.kafkaBatch;
-    const proposal = { kind: EntryKind.records, batch, recordIndex: indexed?.recordIndex, isTransactional, bodyFormat, body };
-    const begun = sequences?.begin(batch);
+  propose(): void {
+    const { replica, batch, sequences, reservation, merger, mayWait } = this.#admitted;
+    this.#begun = sequences?.begin(batch);
     reservation?.proposed();
-    const { clock, onCommitted, traffic } = this.#options;
-    const admittedMs = clock.monotonicMs();
-    const settle = (outcome: Committed | Error): void => {
-      if (begun !== undefined) sequences?.settle(begun, outcome);
-      if (outcome instanceof Error) noteRefusal(this.#options, this.#request, outcome);
-      else {
-        this.#options.refusedBatches.committed(this.#request);
-        const bytes = this.#request.batch.body.length;
-        onCommitted(bytes, clock.monotonicMs() - admittedMs);
-        traffic.written(replica.replicaSetId, batch.recordCount, bytes);
-      }
-      indexed?.settled();
-      reservation?.settled(outcome instanceof Error ? undefined : outcome.baseOffset);
-      this.#settle(outcome instanceof Error ? outcome : withDuplicates(outcome, indexed?.duplicates));
-    };
-    const waits = (isWaiting: boolean): void => {
-      if (isWaiting) this.placedIn = merger.term;
-      if (begun !== undefined) begun.mayBeFollowed = isWaiting;
-    };
-    const placed = ({ term }: Placed): void => {
-      this.placedIn = term;
-      indexed?.placed();
-      if (begun !== undefined) begun.mayBeFollowed = true;
-      if (acks === "none") this.#answer(unconfirmed(term));
-    };
-    const onDisk = ({ baseOffset, term }: Placed): void => {
-      if (acks === "leader") this.#answer(withDuplicates({ baseOffset, term, replicasOnDisk: 1 }, indexed?.duplicates));
-    };
     // A batch with acks=none must not wait for a disk.
-    merger.add({ proposal, waits, placed, onDisk, settle }, mayWait && acks !== "none");
+    merger.add(this, mayWait && this.#request.acks !== "none");
     this.#options.queues.batchProposed(replica);
   }
 
+  waits(isWaiting: boolean): void {
+    if (isWaiting) this.placedIn = this.#admitted.merger.term;
+    if (this.#begun !== undefined) this.#begun.mayBeFollowed = isWaiting;
+  }
+
+  placed(term: Term): void {
+    this.placedIn = term;
+    this.#admitted.indexed?.placed();
+    if (this.#begun !== undefined) this.#begun.mayBeFollowed = true;
+    if (this.#request.acks === "none") this.#answer(unconfirmed(term));
+  }
+
+  onDisk(term: Term, baseOffset: Offset): void {
+    const { acks } = this.#request;
+    if (acks === "leader") this.#answer(withDuplicates({ baseOffset, term, replicasOnDisk: 1 }, this.#admitted.indexed?.duplicates));
+  }
+
+  settle(outcome: Committed | Error): void {
+    const { replica, batch, sequences, indexed, reservation } = this.#admitted;
+    const { clock, onCommitted, traffic, refusedBatches } = this.#options;
+    if (this.#begun !== undefined) sequences?.settle(this.#begun, outcome);
+    if (outcome instanceof Error) noteRefusal(this.#options, this.#request, outcome);
+    else {
+      refusedBatches.committed(this.#request);
+      const bytes = this.#request.batch.body.length;
+      onCommitted(bytes, clock.monotonicMs() - this.#admittedMs);
+      traffic.written(replica.replicaSetId, batch.recordCount, bytes);
+    }
+    indexed?.settled();
+    reservation?.settled(outcome instanceof Error ? undefined : outcome.baseOffset);
+    this.#settle(outcome instanceof Error ? outcome : withDuplicates(outcome, indexed?.duplicates));
+  }
+
   /** Answers a retry of a batch that is not committed yet: immediately for acks=none, otherwise with the outcome of the original. */
-  follow({ replica, intake }: Admitted, original: PendingBatch): void {
+  follow(original: PendingBatch): void {
+    const { replica, intake } = this.#admitted;
     const { term } = replica;
     const { jobs } = this.#request;
     this.placedIn = term;
