@@ -1,8 +1,8 @@
 /** Finds or makes the builds that run in a comparison. */
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { homedir } from "node:os";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { printMessage } from "../../src/cli/output/print.js";
 
@@ -13,6 +13,8 @@ const CACHE = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "
 export interface Build {
   /** The path of its command line. */
   readonly program: string;
+  /** The path of the Node that runs the command line. */
+  readonly node: string;
   /** The URLs of `quiremq` and `quiremq/testing`. */
   readonly client: string;
   readonly testing: string;
@@ -27,12 +29,13 @@ export function buildIn(folder: string): Build {
   const program = resolve(folder, bin.quire.replace("dist/package/", "dist/src/cli/"));
   if (!existsSync(program)) throw new Error(`${folder} is not built; run npm run build there`);
   const urlOf = (entry: string): string => pathToFileURL(resolve(folder, exports[entry]?.types.replace(/\.d\.ts$/, ".js") ?? entry)).href;
-  return { program, client: urlOf("."), testing: urlOf("./testing") };
+  return { program, node: process.execPath, client: urlOf("."), testing: urlOf("./testing") };
 }
 
-/** Returns the build of a checkout or a commit, or undefined if `name` is neither. A commit is built once, and kept in the cache. */
+/** Returns the build of a checkout or a commit, this build with another Node, or else undefined. A commit is built once, and kept in the cache. */
 export function findBuild(name: string): Build | undefined {
   if (existsSync(join(name, "package.json"))) return buildIn(name);
+  if (basename(name).startsWith("node") && statSync(name, { throwIfNoEntry: false })?.isFile()) return { ...buildIn(ROOT), node: resolve(name) };
   const commit = git("rev-parse", "--verify", "--quiet", "--end-of-options", `${name}^{commit}`);
   if (commit === undefined) return undefined;
   return buildIn(cachedFolder(`build-${commit}`, 'git -C "$1" archive "$2" | tar -x && npm run --silent build', [ROOT, commit]));

@@ -4,7 +4,7 @@ import { untilComplete } from "../../src/cli/status/until-complete.js";
 import type { ConnectOptions, CreateTopicOptions, Quire, Topic } from "../../src/client/index.js";
 import { LocalCluster, type LocalClusterOptions } from "../../src/local-cluster/local-cluster.js";
 import type { Client } from "./builds.js";
-import { probeMeter } from "./costs.js";
+import { probeArguments, probeMeter } from "./costs.js";
 import { createFolder } from "./programs.js";
 import type { Meter, Setup } from "./scenario.js";
 
@@ -28,7 +28,14 @@ export async function startCluster({ build, fsync }: Setup, { tls, ...options }:
   const { connect, bytes } = (await import(build.client)) as Client;
   const folder = createFolder("cluster");
   const probes = await Probes.listen();
-  const local = await LocalCluster.start({ ...options, folder, brokers: BROKERS, program: build.program, nodeArguments: probes.nodeArguments });
+  const local = await LocalCluster.start({
+    ...options,
+    folder,
+    brokers: BROKERS,
+    program: build.program,
+    node: build.node,
+    nodeArguments: probeArguments(probes),
+  });
   // Left alone, the brokers would stop cleanly, and write into the folder while it is removed.
   const kill = (): void => {
     for (const broker of local.brokers) broker.signal("SIGKILL");

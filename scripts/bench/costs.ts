@@ -1,37 +1,57 @@
-/** Relates the CPU time, messages and syncs of servers to the work that they have done. */
+/** Relates the CPU time and the steps of servers to the work that they have done. */
 import { existsSync, readFileSync } from "node:fs";
 import { announcePhase } from "../../src/bench/probes/announce-phase.js";
-import type { ProbeFigures } from "../../src/bench/probes/probe-messages.js";
+import type { ProbeFigures, ProbeSteps } from "../../src/bench/probes/probe-messages.js";
 import type { Probes } from "../../src/bench/probes/probes.js";
 import type { Program } from "./programs.js";
 import type { Figures, Meter } from "./scenario.js";
+import { type SystemCounts, startSystemCounts } from "./system-counts.js";
 
 /** The unit of CPU times in Linux's `/proc`. */
 const TICK_US = 10_000;
 
 export const PEAK_MEMORY = "peak memory of a broker, MB";
+export const CLIENT_CPU = "CPU of all clients, µs per record";
 export const cpuLabel = (noun: string): string => `CPU of all brokers, µs per ${noun}`;
 
-type Usage = Pick<ProbeFigures, "cpuSeconds" | "messages" | "syncs" | "peakBytes">;
-
-/** The counts of messages and syncs depend less on a noisy machine than times do. @param noun what `count` counts */
-export function costsOf(brokers: readonly Usage[], count: number, noun: string): Figures {
-  const each = (field: keyof Usage): number => brokers.reduce((sum, usage) => sum + usage[field], 0) / count;
-  return {
-    [cpuLabel(noun)]: 1e6 * each("cpuSeconds"),
-    [`messages of all brokers per 1,000 ${noun}s`]: 1_000 * each("messages"),
-    [`syncs of all brokers per 1,000 ${noun}s`]: 1_000 * each("syncs"),
-    [PEAK_MEMORY]: Math.max(...brokers.map(({ peakBytes }) => peakBytes / 1e6)),
-  };
+export function ownCpuUs(): number {
+  const { user, system } = process.cpuUsage();
+  return user + system;
 }
 
-/** A meter for the processes that run with `probes.nodeArguments`. Its work is the phase that `--profile` records. */
+type Usage = Pick<ProbeFigures, "cpuSeconds" | "messages" | "syncs" | "peakBytes"> & ProbeSteps;
+
+const sumOf = (brokers: readonly Usage[], field: keyof Usage): number => brokers.reduce((sum, usage) => sum + (usage[field] ?? Number.NaN), 0);
+
+/** Counts depend less on a noisy machine than times do. */
+const stepsOf = (steps: Figures, count: number, noun: string): Figures =>
+  Object.fromEntries(Object.entries(steps).map(([name, total]) => [`${name} of all brokers per ${noun}`, total / count]));
+
+const systemSteps = ({ socketWrites, systemCalls, wakeUps }: SystemCounts): Figures => ({
+  "socket writes": socketWrites,
+  "system calls": systemCalls,
+  "wake-ups": wakeUps,
+});
+
+/** @param noun what `count` counts */
+export const costsOf = (brokers: readonly Usage[], count: number, noun: string): Figures => ({
+  [cpuLabel(noun)]: (1e6 * sumOf(brokers, "cpuSeconds")) / count,
+  [PEAK_MEMORY]: Math.max(...brokers.map(({ peakBytes }) => peakBytes / 1e6)),
+  ...stepsOf({ syncs: sumOf(brokers, "syncs"), "gRPC messages": sumOf(brokers, "messages") }, count, noun),
+});
+
+export const probeArguments = (probes: Probes): string[] => [...probes.nodeArguments, "--import", new URL("steps-program.js", import.meta.url).href];
+
+/** A meter for the processes that run with `probeArguments`. Its work is the phase that `--profile` records. */
 export const probeMeter =
   (probes: Probes, noun: string): Meter =>
   async (work) => {
+    const stopCounts = await startSystemCounts(probes.pids);
     await probes.startPhase();
     const { count, figures } = await announcePhase("measured", work);
-    return { ...figures, ...costsOf([...(await probes.figures()).values()], count, noun) };
+    const brokers = [...(await probes.figures()).values()];
+    const steps = { "peer messages": sumOf(brokers, "peerMessages"), "log entries": sumOf(brokers, "entries"), "heap bytes": sumOf(brokers, "heapBytes") };
+    return { ...figures, ...costsOf(brokers, count, noun), ...stepsOf({ ...steps, ...systemSteps(await stopCounts()) }, count, noun) };
   };
 
 /** A meter for servers that have no probe. */
@@ -39,9 +59,12 @@ export const cpuMeter =
   (servers: readonly Pick<Program, "pid">[], noun: string): Meter =>
   async (work) => {
     const cpuUs = (): number => servers.reduce((sum, server) => sum + cpuUsOf(server), 0);
+    const stopCounts = await startSystemCounts(servers.flatMap(({ pid }) => pid ?? []));
     const beforeUs = cpuUs();
     const { count, figures } = await work();
-    return { ...figures, [cpuLabel(noun)]: (cpuUs() - beforeUs) / count };
+    const usedUs = cpuUs() - beforeUs;
+    const counts = await stopCounts();
+    return { ...figures, [cpuLabel(noun)]: usedUs / count, ...stepsOf({ syncs: counts.syncs, ...systemSteps(counts) }, count, noun) };
   };
 
 /** NaN on systems without `/proc`. */

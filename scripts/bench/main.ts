@@ -2,13 +2,12 @@
 import { ExitCode } from "../../src/cli/command-line/exit-codes.js";
 import { interruption } from "../../src/cli/command-line/signals.js";
 import { print, printMessage } from "../../src/cli/output/print.js";
-import { describeMachine, formatManualTable, MANUAL_ROWS } from "./manual-table.js";
+import { describeMachine, formatManualTable, manualPeers, titleOf } from "./manual-table.js";
 import { listScenarios, type Options, readOptions, USAGE } from "./options.js";
 import { planSides, type Sides } from "./plan-sides.js";
 import { formatReport } from "./profile/format-report.js";
 import { profileSide } from "./profile/profile-side.js";
-import { alternate, formatRounds, type SideResult } from "./rounds.js";
-import type { Figures } from "./scenario.js";
+import { alternate, type Comparison, formatRounds, type SideResult } from "./rounds.js";
 import { SCENARIOS } from "./scenarios.js";
 import { Side } from "./side.js";
 
@@ -16,34 +15,42 @@ const signal = interruption();
 const messageOf = (thrown: unknown): string => (thrown instanceof Error ? thrown.message : String(thrown));
 
 /** Starts the sides one after the other, so that each has the machine for its warm-up, and runs the rounds. */
-async function measure(plans: Sides, rounds: number): Promise<[SideResult, ...SideResult[]]> {
+async function* measure(plans: Sides, rounds: number): AsyncGenerator<Comparison> {
+  const [{ scenario }] = plans;
   const sides = plans.map((plan) => new Side(plan));
   const stop = () => Promise.all(sides.map((side) => side[Symbol.asyncDispose]()));
   signal.addEventListener("abort", stop);
   try {
     for (const side of sides) await side.start();
-    const turns = sides.map((side) => () => side.turn());
-    const figures = await alternate(turns, rounds);
-    const resultOf = (at: number): SideResult => ({ name: plans[at]?.name ?? "", rounds: figures[at] ?? [] });
-    return [resultOf(0), ...plans.slice(1).map((_, at) => resultOf(at + 1))];
+    for (const part of SCENARIOS.get(scenario)?.parts ?? [undefined]) {
+      const turns = sides.map((side) => () => side.turn(part));
+      const figures = await alternate(turns, rounds);
+      const resultOf = (at: number): SideResult => ({ name: plans[at]?.name ?? "", rounds: figures[at] ?? [] });
+      yield { scenario, part, sides: [resultOf(0), ...plans.slice(1).map((_, at) => resultOf(at + 1))] };
+    }
   } finally {
     signal.removeEventListener("abort", stop);
     await stop();
   }
 }
 
+const formatComparison = (result: Comparison): string => `${result.scenario}: ${titleOf(result)}\n${formatRounds(result.sides)}\n`;
+
+/** Says whether the scenario runs, or what it lacks. */
+function announce(plans: Sides): boolean {
+  const missing = plans.map(({ scenario, peer, setup }) => SCENARIOS.get(scenario)?.obstacle?.(peer, setup)).find(Boolean);
+  printMessage(missing === undefined ? `Running ${plans[0].scenario} …` : `skipped: ${plans[0].scenario} (${missing})`);
+  return missing === undefined;
+}
+
 async function runScenario(plans: Sides, { profile, json, rounds }: Options): Promise<void> {
   const [{ scenario }] = plans;
-  const { title, obstacle } = SCENARIOS.get(scenario) ?? {};
-  const missing = plans.map(({ peer, setup }) => obstacle?.(peer, setup)).find(Boolean);
-  if (missing !== undefined) return printMessage(`skipped: ${scenario} (${missing})`);
-  printMessage(`Running ${scenario} …`);
+  if (!announce(plans)) return;
   if (profile) {
     const report = await profileSide(plans[0], signal);
-    return print(json ? JSON.stringify({ scenario, ...report }) : `${formatReport(`${scenario}: ${title}`, report)}\n`);
+    return print(json ? JSON.stringify({ scenario, ...report }) : `${formatReport(`${scenario}: ${titleOf({ scenario })}`, report)}\n`);
   }
-  const sides = await measure(plans, rounds);
-  print(json ? JSON.stringify({ scenario, sides }) : `${scenario}: ${title}\n${formatRounds(sides)}\n`);
+  for await (const result of measure(plans, rounds)) print(json ? JSON.stringify(result) : formatComparison(result));
 }
 
 async function runScenarios(all: readonly Sides[], options: Options): Promise<void> {
@@ -63,12 +70,16 @@ async function runScenarios(all: readonly Sides[], options: Options): Promise<vo
 
 async function printManualTable(options: Options): Promise<void> {
   const machine = describeMachine();
-  const results = new Map<string, readonly Figures[]>();
-  for (const scenario of MANUAL_ROWS.keys()) {
+  const results: Comparison[] = [];
+  for (const scenario of options.scenarios) {
     signal.throwIfAborted();
-    printMessage(`Running ${scenario} …`);
-    const [{ rounds }] = await measure(planSides(scenario, options), options.rounds);
-    results.set(scenario, rounds);
+    const against = manualPeers(scenario);
+    const plans = planSides(scenario, { ...options, against });
+    if (!announce(plans)) continue;
+    for await (const result of measure(plans, options.rounds)) {
+      printMessage(formatComparison(result));
+      results.push(result);
+    }
   }
   print(`${formatManualTable(results)}\n\n${machine}`);
 }

@@ -1,6 +1,7 @@
 /** Reads the command line of `npm run bench`. */
 import { parseArgs } from "node:util";
 import { prose } from "../../src/cli/output/print.js";
+import { MANUAL_ROWS } from "./manual-table.js";
 import type { Setup } from "./scenario.js";
 import { SCENARIOS } from "./scenarios.js";
 
@@ -10,7 +11,7 @@ Measures scenarios with three real brokers on this machine. Each takes one to a 
 
   --list             List the scenarios and their peers
   --against OTHER    Run OTHER in alternating turns, and print the ratios. OTHER is a commit, the folder of a built
-                     checkout, a peer of the scenario, or another scenario. May be repeated
+                     checkout, the path of a node program, a peer of the scenario, or another scenario. May be repeated
   --no-fsync         Let Quire and its peers acknowledge records without a sync
   --rounds N         Turns of each side. Default: 3
   --seconds N        Length of a turn. Default: that of the scenario
@@ -22,7 +23,7 @@ Measures scenarios with three real brokers on this machine. Each takes one to a 
   --profile          Print where each process spends CPU time, allocates and copies
   --json             Print the figures of all rounds, or the profile, as one line of JSON for each scenario
   --smoke            Run one tiny turn, to see that a scenario works. Without a scenario, runs all
-  --table            Measure and print the table of docs/performance.md, in about five minutes
+  --table            Measure and print the table of docs/performance.md, in about 15 minutes, or the rows of the given scenarios
 
 Examples:
   npm run bench -- end-to-end-1k --against HEAD~1
@@ -65,8 +66,8 @@ export function readOptions(args: readonly string[]): Options {
   const unknown = scenarios.find((name) => !SCENARIOS.has(name));
   if (unknown !== undefined) throw new Error(`There is no scenario ${unknown}; --list shows them`);
   if (profile && against.length > 0) throw new Error("--profile records one side; leave out --against");
-  if (table && (scenarios.length > 0 || against.length > 0 || profile || json || values["no-fsync"])) {
-    throw new Error("--table has fixed scenarios and settings; give only --rounds, --seconds, --warm-up or --smoke with it");
+  if (table && (scenarios.some((name) => !MANUAL_ROWS.has(name)) || against.length > 0 || profile || json || values["no-fsync"])) {
+    throw new Error("--table has fixed scenarios and settings; give only scenarios of its rows, --rounds, --seconds, --warm-up or --smoke with it");
   }
   const numberOf = (name: "rounds" | "seconds" | "warm-up" | "devices" | "megabytes" | "objects", min: number): number | undefined => {
     const given = values[name];
@@ -78,7 +79,7 @@ export function readOptions(args: readonly string[]): Options {
   return {
     ...{ list, profile, json, table, against },
     help: help || (scenarios.length === 0 && !list && !table && !smoke),
-    scenarios: scenarios.length > 0 ? scenarios : [...SCENARIOS.keys()],
+    scenarios: scenarios.length > 0 ? scenarios : [...(table ? MANUAL_ROWS : SCENARIOS).keys()],
     rounds: numberOf("rounds", 1) ?? presets?.rounds ?? (table ? 1 : ROUNDS),
     setup: {
       fsync: !values["no-fsync"],

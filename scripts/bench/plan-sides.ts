@@ -16,7 +16,7 @@ export function planSides(scenario: string, { against, setup }: Pick<Options, "a
     if (SCENARIOS.has(name)) return { ...own, name, scenario: name };
     if (peer !== undefined) throw new Error(`${scenario} has no peer ${peer}; --list shows the peers`);
     const build = findBuild(name);
-    if (build === undefined) throw new Error(`--against ${name} is not a commit, a checkout, a peer or a scenario`);
+    if (build === undefined) throw new Error(`--against ${name} is not a commit, a checkout, a node program, a peer or a scenario`);
     return { ...own, name, setup: { ...setup, build } };
   };
   return [own, ...against.map(planOther)];

@@ -3,6 +3,7 @@ import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { WorkerProcess } from "../../src/bench/workers/worker-process.js";
@@ -47,6 +48,17 @@ export async function runProgram(command: string, args: readonly string[], envir
   const code = await new Promise((resolve, reject) => program.once("close", resolve).once("error", reject));
   if (code !== 0) throw new Error(`${[command, ...args].join(" ")} failed with exit code ${code}\n${output}`);
   return output;
+}
+
+/** Returns a function that sends a line to the program, which answers with a line of JSON. */
+export function lineAsker<Answer>(program: Program, name: string): (command: string) => Promise<Answer> {
+  const answers = createInterface(program.stdout)[Symbol.asyncIterator]();
+  return async (command) => {
+    program.stdin.write(`${command}\n`);
+    const answer = await answers.next();
+    if (answer.done === true) throw new Error(`${name} has ended without an answer to "${command}"`);
+    return JSON.parse(answer.value);
+  };
 }
 
 /** Starts a module that calls `serveParent`. The name is its argument, and appears in profiles. */

@@ -9,6 +9,13 @@ export interface SideResult {
   readonly rounds: readonly Figures[];
 }
 
+/** The results of a scenario, or of one of its parts. */
+export interface Comparison {
+  readonly scenario: string;
+  readonly part?: string | undefined;
+  readonly sides: readonly [SideResult, ...SideResult[]];
+}
+
 /** Returns the figures of each side. Every second round has the reverse order, so that a machine whose speed drifts favours no side. */
 export async function alternate(turns: readonly Turn[], rounds: number): Promise<Figures[][]> {
   const sides = turns.map((turn) => ({ turn, figures: [] as Figures[] }));

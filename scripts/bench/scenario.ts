@@ -5,7 +5,7 @@ import type { Build } from "./builds.js";
 export type Figures = Readonly<Record<string, number>>;
 
 /** Measures once. Between its turns a load must be idle, because the other sides of a comparison run then. */
-export type Turn = () => Promise<Figures>;
+export type Turn = (part?: string) => Promise<Figures>;
 
 /** Starts the servers and clients of a scenario, and warms them up. It needs no cleanup: its programs and temporary files end with its side. */
 export type Load = (setup: Setup) => Promise<Turn>;
@@ -34,8 +34,10 @@ export type Peer = (typeof PEERS)[number];
 export interface Scenario {
   readonly title: string;
   readonly load: Load;
-  /** The `quire bench` command that the load runs, if there is one. */
+  /** The `quire bench` command with this load, if there is one. */
   readonly command?: string;
+  /** The names of several loads that share the servers and their warm-up. Each has rounds of its own, whose turns get its name. */
+  readonly parts?: readonly string[];
   /** The same load on other systems. Their figures have the same labels. */
   readonly peers?: Readonly<Partial<Record<Peer, Load>>>;
   /** Returns what this machine lacks for a side of the scenario, if anything. */

@@ -1,8 +1,12 @@
 /** All scenarios of `npm run bench`. Each backs a figure of the manual, or measures a property on which users rely. */
 
 import { missingJava } from "./java.js";
+import { compression } from "./loads/compression.js";
+import { coldBrokers, goClients, likeForLike } from "./loads/go-clients.js";
 import { delayedJobs, flows, jobs } from "./loads/jobs.js";
-import { type JavaLoad, javaClients, javaTools, onKafka, onQuire } from "./loads/kafka-clients.js";
+import { type KafkaLoad, onKafka, onQuire } from "./loads/kafka-brokers.js";
+import { javaClients, javaTools } from "./loads/kafka-clients.js";
+import { manyClients } from "./loads/many-clients.js";
 import { mqttFanOut, mqttFleet, mqttIdle, mqttPairs, mqttPublish } from "./loads/mqtt.js";
 import { compaction, grow, rollingRestart, scrape } from "./loads/operations.js";
 import { catchUp, coldRead, failover, idlePartitions, overTls, replace, restart, steady, throughOneAddress } from "./loads/quire-bench.js";
@@ -18,7 +22,7 @@ import type { Scenario } from "./scenario.js";
 
 const KIB = { "record-bytes": "1KiB" };
 
-const withJava = (title: string, client: JavaLoad): Scenario => ({
+const withJava = (title: string, client: KafkaLoad): Scenario => ({
   title,
   load: onQuire(client),
   peers: { kafka: onKafka(client) },
@@ -37,9 +41,10 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     "many-senders": { title: "64 senders that share a client and await each 1 KiB record", ...steady("produce", { ...KIB, "under-way": 64 }) },
     "many-clients": {
       title: "64 separate clients that await each 1 KiB record",
-      ...steady("produce", { ...KIB, producers: 64, "under-way": 1 }, { producers: 4 }),
+      load: manyClients,
       peers: { baseline, kafka: onKafka(javaClients) },
     },
+    compression: { title: "One producer and one consumer, JSON records of 200 to 1,000 B, with each compression", load: compression },
     spread: {
       title: "5,000 records/s spread over 1,000 partitions",
       ...steady("produce", { partitions: 1_000, keys: 10_000, rate: 5_000 }, { partitions: 10, rate: 500 }),
@@ -69,6 +74,9 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     "kafka-tools-100": withJava("Kafka's ProducerPerformance and ConsumerPerformance, 100 B records", javaTools(100)),
     "kafka-tools-1k": withJava("Kafka's ProducerPerformance and ConsumerPerformance, 1 KiB records", javaTools(1_024)),
     "kafka-many-clients": withJava("64 Java producers that await each 1 KiB record", javaClients),
+    "go-many-clients": { title: "64 Kafka clients in Go that await each 1 KiB record", ...goClients },
+    "like-for-like": { title: "A Kafka client in Go", ...likeForLike },
+    "cold-brokers": { title: "Like go-many-clients, in the first ten seconds of new brokers and a minute later", ...coldBrokers },
 
     "mqtt-publish-1": { title: "100 MQTT publishers that await each 100 B message with QoS 1, no subscriber", ...mqttPublish(1) },
     "mqtt-publish-20": { title: "Like mqtt-publish-1, with 20 messages in flight each", ...mqttPublish(20) },

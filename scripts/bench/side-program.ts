@@ -14,9 +14,9 @@ serveParent<SideCalls>({
     const { load, peers } = SCENARIOS.get(scenario) ?? {};
     turn = await (peer === undefined ? load : peers?.[peer])?.(setup);
   },
-  async turn() {
+  async turn(part) {
     if (turn === undefined) throw new Error("no load has started");
-    return await turn();
+    return await turn(part);
   },
   exit: () => process.exit(0),
 });

@@ -18,7 +18,7 @@ export interface SidePlan {
 
 export interface SideCalls {
   start(plan: SidePlan): Promise<void>;
-  turn(): Promise<Figures>;
+  turn(part: string): Promise<Figures>;
   exit(): never;
 }
 
@@ -47,8 +47,8 @@ export class Side implements AsyncDisposable {
   }
 
   /** @throws Error if the main figure is unknown, which means that the load does not work */
-  async turn(): Promise<Figures> {
-    const figures = await this.#process.call("turn");
+  async turn(part = ""): Promise<Figures> {
+    const figures = await this.#process.call("turn", part);
     const [label, value = Number.NaN] = Object.entries(figures)[0] ?? [];
     if (!Number.isFinite(value)) throw new Error(`${this.#plan.name} has measured ${value} for "${label}"`);
     return figures;

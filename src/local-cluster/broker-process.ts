@@ -35,6 +35,8 @@ export interface BrokerProcessOptions {
   readonly address: string;
   /** All flags of `quire server` for this broker. */
   readonly flags: readonly string[];
+  /** The path of Node. Default: that of this process. */
+  readonly node?: string | undefined;
   /** Arguments of Node itself. */
   readonly nodeArguments?: readonly string[];
   /** A command, such as `env`, that precedes the broker's command and runs it in the same process. */
@@ -95,8 +97,8 @@ export class BrokerProcess {
     assert(this.#child === undefined, `broker ${this.nodeId} is not running`);
     this.#expectedToEnd = false;
     this.#lastLines = [];
-    const { launcher = [], nodeArguments = [], program: main = MAIN, flags } = this.#options;
-    const [program = process.execPath, ...args] = [...launcher, process.execPath, ...MEMORY_ARGUMENTS, ...nodeArguments, main, "server", ...flags, ...once];
+    const { launcher = [], node = process.execPath, nodeArguments = [], program: main = MAIN, flags } = this.#options;
+    const [program = node, ...args] = [...launcher, node, ...MEMORY_ARGUMENTS, ...nodeArguments, main, "server", ...flags, ...once];
     const child = spawn(program, args, {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       env: { UV_THREADPOOL_SIZE: "16", ...process.env },

@@ -20,6 +20,8 @@ export interface LocalClusterOptions {
   readonly flags?: readonly string[];
   /** Further flags for one broker. */
   readonly flagsOf?: (nodeId: number) => readonly string[];
+  /** The path of Node. Default: that of this process. */
+  readonly node?: string | undefined;
   /** Arguments of Node itself, for every broker. */
   readonly nodeArguments?: readonly string[];
   /** The main file of the command line, for example of another build. Default: that of this one. */
@@ -114,7 +116,7 @@ export class LocalCluster {
 
   /** @param clusterFlags the flags with which the broker finds its cluster */
   #add(ports: Ports, clusterFlags: readonly string[]): BrokerProcess {
-    const { folder, flags = [], flagsOf, nodeArguments, program, onLine, onDeath } = this.#options;
+    const { folder, flags = [], flagsOf, node, nodeArguments, program, onLine, onDeath } = this.#options;
     const { client, peer, http, listeners } = ports;
     const nodeId = this.#brokers.length + 1;
     const others = (): BrokerProcess[] => this.#brokers.filter((other) => other !== broker);
@@ -130,6 +132,7 @@ export class LocalCluster {
         ...flags,
         ...(flagsOf?.(nodeId) ?? []),
       ],
+      node,
       ...(nodeArguments === undefined ? {} : { nodeArguments }),
       ...(program === undefined ? {} : { program }),
       onLine: (line) => onLine?.(nodeId, line),

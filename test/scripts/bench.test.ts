@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { formatManualTable, MANUAL_ROWS } from "../../scripts/bench/manual-table.js";
 import { readOptions } from "../../scripts/bench/options.js";
 import { planSides } from "../../scripts/bench/plan-sides.js";
-import { alternate, formatRounds } from "../../scripts/bench/rounds.js";
+import { alternate, type Comparison, formatRounds } from "../../scripts/bench/rounds.js";
+import { SCENARIOS } from "../../scripts/bench/scenarios.js";
 
 const roundsOf = (...rates: number[]) => rates.map((rate) => ({ "records/s": rate }));
 const cellsOf = (line: string | undefined, between: RegExp): string[] => line?.split(between) ?? [];
@@ -56,13 +59,24 @@ test("--against takes a peer, another scenario or a checkout, and all sides have
   );
 });
 
+test("--against takes a node program, which runs this build", (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "quire-node-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const node = join(folder, "node");
+  writeFileSync(node, "");
+
+  const [own, other] = planSides("jobs", readOptions(["jobs", "--against", node]));
+
+  assert.deepEqual(other?.setup.build, { ...own.setup.build, node });
+});
+
 test("mistakes in the command line are refused before anything runs", () => {
   const plan = (line: string) => () => planSides("jobs", readOptions(line.split(" ")));
 
   assert.throws(plan("job"), /no scenario job;/);
   assert.throws(plan("jobs --rounds 0"), /--rounds 0 is not a number of at least 1/);
   assert.throws(plan("jobs --against kafka"), /jobs has no peer kafka/);
-  assert.throws(plan("jobs --against no-such-thing"), /not a commit, a checkout, a peer or a scenario/);
+  assert.throws(plan("jobs --against no-such-thing"), /not a commit, a checkout, a node program, a peer or a scenario/);
   assert.throws(plan("jobs --profile --against bullmq"), /leave out --against/);
   assert.throws(plan("--table --no-fsync"), /--table has fixed scenarios/);
 });
@@ -72,14 +86,30 @@ test("docs/performance.md has the rows and commands that --table prints", () => 
   const withoutResults = (text: string): string[][] =>
     (text.match(/^\| .+ \| .+ \| `np[mx] .+` \|$/gm) ?? []).map((row) => cellsOf(row, / \| /).toSpliced(1, 1));
 
-  const printed = withoutResults(formatManualTable(new Map([...MANUAL_ROWS].map(([name, text]) => [name, [figuresOf(text)]]))));
+  const results = [...MANUAL_ROWS].flatMap(([scenario, text]) =>
+    (SCENARIOS.get(scenario)?.parts ?? [undefined]).map((part): Comparison => ({ scenario, part, sides: [{ name: "", rounds: [figuresOf(text)] }] })),
+  );
 
-  assert.equal(printed.length, MANUAL_ROWS.size);
+  const printed = withoutResults(formatManualTable(results));
+
+  assert.equal(printed.length, results.length);
   assert.deepEqual(withoutResults(readFileSync("docs/performance.md", "utf8")), printed);
 });
 
+test("a like-for-like row has both rates, and the median of the rounds' ratios", () => {
+  const sides = [
+    { name: "this build", rounds: roundsOf(1_000, 2_000, 9_000) },
+    { name: "kafka", rounds: roundsOf(500, 4_000, 3_000) },
+  ] as const;
+
+  assert.match(formatManualTable([{ scenario: "like-for-like", part: "bulk", sides }]), /: bulk \| 2,000 records\/s, 2 times Kafka's 3,000 records\/s \|/);
+});
+
 test("--table prints no row whose figure is missing", () => {
-  assert.throws(() => formatManualTable(new Map([["end-to-end-100", roundsOf(5)]])), /end-to-end-100 has not measured "peak memory/);
+  assert.throws(
+    () => formatManualTable([{ scenario: "end-to-end-100", sides: [{ name: "", rounds: roundsOf(5) }] }]),
+    /end-to-end-100 has not measured "peak memory/,
+  );
 });
 
 test("the README repeats the first figure of docs/performance.md", () => {

@@ -3,7 +3,7 @@ import type { BenchResult, NamedPhase } from "../../../src/bench/result.js";
 import { holderFiles } from "../../../src/cli/certs/certificate-folder.js";
 import { makeCertificates, securityFlags } from "../../../test/support/with-secured-cluster.js";
 import { startCluster } from "../cluster.js";
-import { costsOf, PEAK_MEMORY } from "../costs.js";
+import { CLIENT_CPU, costsOf, PEAK_MEMORY } from "../costs.js";
 import { createFolder, runProgram } from "../programs.js";
 import type { Figures, Load, Scenario, Setup } from "../scenario.js";
 
@@ -36,7 +36,7 @@ async function run({ mode, flags, tiny, figuresOf }: Benchmark, setup: Setup, en
   };
   const all = { ...flags, ...(isSmoke && tiny), ...(mode !== "recovery" && times), ...(!fsync && { flush: "interval" }) };
   // The command fails if a record is refused or missing.
-  const output = await runProgram(process.execPath, [build.program, "bench", ...argumentsOf(mode, all), "--json"], environment);
+  const output = await runProgram(build.node, [build.program, "bench", ...argumentsOf(mode, all), "--json"], environment);
   const figures = Object.entries(figuresOf(JSON.parse(output) as BenchResult)).filter(([, value]) => value !== undefined);
   // JSON has null for a figure that the benchmark could not measure.
   return Object.fromEntries(figures.map(([label, value]) => [label, typeof value === "number" ? value : Number.NaN]));
@@ -68,7 +68,7 @@ function steadyFigures(result: BenchResult): Readonly<Record<string, unknown>> {
     "acknowledgement, p99, ms": acknowledgementMs?.p99,
     "to the consumer, p50, ms": endToEndMs?.p50,
     "to the consumer, p99, ms": endToEndMs?.p99,
-    "CPU of all clients, µs per record": (1e6 * clientSeconds) / records,
+    [CLIENT_CPU]: (1e6 * clientSeconds) / records,
     ...(brokers.length > 0 && costsOf(brokers, records, "record")),
   };
 }

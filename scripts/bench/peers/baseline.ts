@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { Probes } from "../../../src/bench/probes/probes.js";
-import { probeMeter } from "../costs.js";
+import { probeArguments, probeMeter } from "../costs.js";
 import { CLIENT_NODE_ARGUMENTS, createFolder, startWorker } from "../programs.js";
 import { type Load, warmUp } from "../scenario.js";
 import type { BaselineCalls } from "./baseline-program.js";
@@ -12,7 +12,7 @@ const WARM_UP_SECONDS = 5;
 /** The most that Node, gRPC and the disk allow for the scenario `many-clients`: three servers that only append, replicate, sync and acknowledge. */
 export const baseline: Load = async (setup) => {
   const [folder, probes] = [createFolder("baseline"), await Probes.listen()];
-  const servers = [1, 2, 3].map((number) => startWorker<BaselineCalls>(PROGRAM, `server ${number}`, [...CLIENT_NODE_ARGUMENTS, ...probes.nodeArguments]));
+  const servers = [1, 2, 3].map((number) => startWorker<BaselineCalls>(PROGRAM, `server ${number}`, [...CLIENT_NODE_ARGUMENTS, ...probeArguments(probes)]));
   const ports = await Promise.all(servers.map((server, at) => server.call("serve", join(folder, String(at)), setup.fsync)));
   await Promise.all(servers.map((server, at) => server.call("replicateTo", ports.toSpliced(at, 1))));
   const clients = startWorker<BaselineCalls>(PROGRAM, "clients");

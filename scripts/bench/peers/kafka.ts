@@ -29,8 +29,8 @@ const SETTINGS = [
   "offsets.topic.replication.factor=3",
   // The default of 50 partitions is meant for large clusters. Fewer ones make larger batches.
   "offsets.topic.num.partitions=6",
-  // The files of a deleted topic must be gone before the next turn.
-  "log.segment.delete.delay.ms=0",
+  // The files of a deleted topic must be gone before the next turn. Kafka also polls at this interval, so 0 would cost it CPU time.
+  "log.segment.delete.delay.ms=100",
   "log.initial.task.delay.ms=0",
   "group.initial.rebalance.delay.ms=0",
   // Brokers that were suspended together must not consider each other dead.

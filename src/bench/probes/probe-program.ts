@@ -3,6 +3,7 @@
  * and creates CPU profiles. The probe wraps functions of Node, so that it works in brokers and clients alike, and brokers need no counters for benchmarks.
  * Syncs by native code, such as LevelDB, are not counted.
  */
+import { channel } from "node:diagnostics_channel";
 import fs from "node:fs";
 import http2 from "node:http2";
 import inspector from "node:inspector";
@@ -14,7 +15,7 @@ import { createInterface } from "node:readline";
 import { PassThrough, type Writable } from "node:stream";
 import { isMainThread } from "node:worker_threads";
 import { unreachable } from "../../base/assert.js";
-import type { ProbeFigures, ProbeHello, ProbeRequest } from "./probe-messages.js";
+import { PROBE_CHANNELS, type ProbeFigures, type ProbeHello, type ProbeRequest } from "./probe-messages.js";
 
 /** The period of the timer that measures the delay of the event loop. It is long enough not to disturb an idle broker. */
 const LOOP_RESOLUTION_MS = 20;
@@ -64,12 +65,14 @@ function countMessages(): void {
   stream.on("error", () => {});
   const http2Stream = Object.getPrototypeOf(Object.getPrototypeOf(stream)) as Writable;
   const original = http2Stream.write as (...args: unknown[]) => boolean;
+  const writes = channel(PROBE_CHANNELS.write);
   Object.assign(http2Stream, {
     write(this: Writable, ...args: unknown[]): boolean {
       const [chunk, done] = args;
       if (chunk instanceof Uint8Array) {
         if (done !== undefined) counts.messages += 1;
         counts.messageBytes += chunk.length;
+        if (writes.hasSubscribers) writes.publish({ stream: this, chunk });
       }
       return original.apply(this, args);
     },
@@ -91,13 +94,14 @@ function startPhase(): void {
   countsAtStart = { ...counts };
   cpuAtStart = process.cpuUsage();
   loopDelay.reset();
+  channel(PROBE_CHANNELS.startPhase).publish({});
 }
 
 function figures(): ProbeFigures {
   const { user, system } = process.cpuUsage(cpuAtStart);
   // The histogram contains the time between two timer events, which includes the timer's period.
   const delayMs = (ns: number): number => Math.max(0, ns / NS_PER_MS - LOOP_RESOLUTION_MS);
-  return {
+  const all = {
     cpuSeconds: (user + system) / 1e6,
     syncs: counts.syncs - countsAtStart.syncs,
     messages: counts.messages - countsAtStart.messages,
@@ -107,6 +111,8 @@ function figures(): ProbeFigures {
     residentBytes: process.memoryUsage.rss(),
     peakBytes: process.resourceUsage().maxRSS * 1024,
   };
+  channel(PROBE_CHANNELS.figures).publish(all);
+  return all;
 }
 
 let profiler: inspector.Session | undefined;

@@ -39,6 +39,10 @@ export class Probes {
     return ["--import", `${new URL("./probe-program.js", import.meta.url)}?port=${port}`];
   }
 
+  get pids(): number[] {
+    return [...this.#byPid.keys()];
+  }
+
   async startPhase(): Promise<void> {
     await this.#askAll(() => ({ ask: "startPhase" }));
   }

@@ -1,7 +1,7 @@
 import { machineMonotonicMs, systemClock } from "../../base/system-ports.js";
 import { bytes, connect, type Quire, QuireError, type Topic } from "../../client/index.js";
 import { PacedSender } from "./paced-sender.js";
-import { RecordValues } from "./record-values.js";
+import { jsonPool, RecordValues } from "./record-values.js";
 import { SendSchedule } from "./send-schedule.js";
 import { WorkerCounters } from "./worker-counters.js";
 import type { ProduceJob } from "./worker-messages.js";
@@ -17,6 +17,7 @@ export class ProduceWorker {
   readonly counters = new WorkerCounters();
   readonly #job: ProduceJob;
   readonly #clients: readonly { readonly quire: Quire; readonly topic: Topic<Uint8Array> }[];
+  readonly #events: Buffer | undefined;
   readonly #values: RecordValues;
   readonly #keys: readonly Buffer[];
   readonly #keyBytes: number;
@@ -27,7 +28,8 @@ export class ProduceWorker {
   private constructor(job: ProduceJob, clients: readonly Quire[]) {
     this.#job = job;
     this.#clients = clients.map((quire) => ({ quire, topic: quire.topic(job.topic, { serializer: bytes }) }));
-    this.#values = new RecordValues(job.recordBytes);
+    this.#events = job.isJson ? jsonPool(job.recordBytes) : undefined;
+    this.#values = new RecordValues(job.recordBytes, this.#events);
     this.#keys = Array.from({ length: job.keys }, (_, at) => Buffer.from(`key-${String(at).padStart(8, "0")}`));
     this.#keyBytes = this.#keys[0]?.length ?? 0;
   }
@@ -94,7 +96,7 @@ export class ProduceWorker {
 
   async #sendAtRate(topic: Topic<Uint8Array>, schedule: SendSchedule): Promise<void> {
     const { rate, recordBytes } = this.#job;
-    const records = { values: new RecordValues(recordBytes), nextKey: () => this.#nextKey(), bytes: this.#recordBytes, rate };
+    const records = { values: new RecordValues(recordBytes, this.#events), nextKey: () => this.#nextKey(), bytes: this.#recordBytes, rate };
     const sender = new PacedSender(topic, schedule, records, this.counters);
     await new Promise<void>((resolve) => {
       const timer = systemClock.every(TICK_MS, () => {

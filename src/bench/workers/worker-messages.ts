@@ -17,6 +17,8 @@ export interface ProduceJob {
   readonly client: ClientSettings;
   /** The size of a value, without its key. */
   readonly recordBytes: number;
+  /** Whether the values are JSON events. */
+  readonly isJson?: boolean;
   /** Number of different keys; 0 for records without keys. */
   readonly keys: number;
   /** Number of clients in the worker process, each with its own connections. */

@@ -31,6 +31,7 @@ const topic = {
 
 const producing = {
   "record-bytes": { type: "string", requiresArg: true, default: "100", describe: "Size of a value, from 8 bytes to 1MiB" },
+  values: { choices: ["text", "json"] as const, describe: "Content of the values. json: varied events, for comparing compressions. Default: text" },
   keys: countWithDefault(0, "Number of different keys. 0: no keys, and batches go to the partitions in turn"),
   "batch-bytes": text("Size at which the client sends a batch. Default: the client's default"),
   linger: text("How long a batch waits for more records, such as 5ms. Default: not at all"),

@@ -4,6 +4,7 @@ import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import type { Timing } from "../../bench/steady-load.js";
 import type { Target, TestbedOptions } from "../../bench/testbed.js";
+import { JSON_BYTES_MIN } from "../../bench/workers/json-events.js";
 import { STAMP_BYTES } from "../../bench/workers/record-values.js";
 import type { ClientSettings, ConsumeJob, ProduceJob } from "../../bench/workers/worker-messages.js";
 import type { CreateTopicOptions } from "../../client/index.js";
@@ -67,14 +68,17 @@ export function produceJobs(args: ProducingArgs, target: Target): ProduceJob[] {
   if (rate > 0 && args["under-way"] > 0) refuse("--rate and --under-way exclude each other: at a fixed rate, clients do not wait for acknowledgements");
   const processes = Math.min(producers, Math.max(1, args.processes));
   const recordBytes = parseSize("record-bytes", args["record-bytes"]);
-  if (recordBytes < STAMP_BYTES || recordBytes > limits.recordBytes) {
-    refuse(`--record-bytes ${args["record-bytes"]} is not from ${STAMP_BYTES} to ${limits.recordBytes}`);
+  const isJson = args.values === "json";
+  const bytesMin = isJson ? JSON_BYTES_MIN : STAMP_BYTES;
+  if (recordBytes < bytesMin || recordBytes > limits.recordBytes) {
+    refuse(`--record-bytes ${args["record-bytes"]} is not from ${bytesMin} to ${limits.recordBytes}${isJson ? ", which --values json needs" : ""}`);
   }
   return shares(producers, processes).map((share) => ({
     kind: "produce",
     ...target,
     client: clientSettings(args),
     recordBytes,
+    isJson,
     keys: args.keys,
     producers: share,
     inFlight: args["under-way"],

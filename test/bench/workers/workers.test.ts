@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { QuireError } from "../../../src/base/errors.js";
-import { RecordValues, STAMP_BYTES, stampOf } from "../../../src/bench/workers/record-values.js";
+import { JSON_BYTES_MIN, jsonEvents } from "../../../src/bench/workers/json-events.js";
+import { jsonPool, RecordValues, STAMP_BYTES, stampOf } from "../../../src/bench/workers/record-values.js";
 import { SendSchedule } from "../../../src/bench/workers/send-schedule.js";
 import { WorkerCounters } from "../../../src/bench/workers/worker-counters.js";
 
@@ -80,4 +81,19 @@ test("a report contains new latencies only, and the longest pause of a partition
   assert.ok(counters.report({ isRequested: true }).longestPauseMs < 900, "the pause was in the report before");
   counters.acknowledged(2, nowMs - 5_000);
   assert.ok(counters.report({ isRequested: true }).longestPauseMs >= 5_000, "the partition has acknowledged nothing since");
+});
+
+test("JSON events have exactly the wanted size, and are the same in every run", () => {
+  const [next, again] = [jsonEvents(), jsonEvents()];
+  for (let bytes = JSON_BYTES_MIN; bytes < 700; bytes++) {
+    const event = next(bytes);
+    assert.deepEqual([Buffer.byteLength(event), typeof JSON.parse(event).type, event], [bytes, "string", again(bytes)]);
+  }
+});
+
+test("JSON values do not repeat within a batch, and only timed ones have a timestamp", () => {
+  const values = new RecordValues(200, jsonPool(200));
+
+  assert.deepEqual([stampOf(values.next(12.5)), stampOf(values.next())], [12.5, 0]);
+  assert.equal(new Set(Array.from({ length: 10_000 }, () => JSON.parse(values.next().toString()).id)).size, 10_000);
 });

@@ -7,6 +7,7 @@ import { checkedTestbedOptions, consumeJobs, parseTiming, produceJobs, shares, t
 const TARGET = { connection: { brokers: ["127.0.0.1:1"] }, topic: "t" };
 const PRODUCING = {
   "record-bytes": "100",
+  values: undefined,
   keys: 0,
   "batch-bytes": undefined,
   linger: undefined,
@@ -84,4 +85,9 @@ test("options that do not fit the cluster, or too short a time, are refused", ()
   refused(() => produceJobs({ ...PRODUCING, rate: 1e12 }, TARGET), /--rate/);
   assert.throws(() => produceJobs({ ...PRODUCING, "batch-bytes": "0" }, TARGET), { reason: "INVALID_SETTING" });
   assert.throws(() => produceJobs({ ...PRODUCING, linger: "1h" }, TARGET), { reason: "INVALID_SETTING" });
+});
+
+test("--values json reaches the producers, and needs room for an event", () => {
+  assert.equal(produceJobs({ ...PRODUCING, values: "json" }, TARGET)[0]?.isJson, true);
+  refused(() => produceJobs({ ...PRODUCING, values: "json", "record-bytes": "39" }, TARGET), /--record-bytes 39 is not from 40 to .* --values json/);
 });
