@@ -25,6 +25,8 @@ export const limits = {
   batchRecords: 1_000_000,
   /** Maximum size of a batch that a leader merges with others. For a larger one, the copy costs more than the shared entry saves. */
   mergedPartBytes: 8 * KIB,
+  /** Maximum number of records with job options in such a batch, which bounds its share of the record index. */
+  mergedPartJobs: 256,
   mergedBatchBytes: 128 * KIB,
   /** Maximum distance of a part's base timestamp from that of the first part, because a search by time finds whole batches. */
   mergedSpreadMs: 1_000,

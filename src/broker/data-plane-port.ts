@@ -53,8 +53,8 @@ export interface ProduceRequest extends TopicPartition {
 
 /** A request with what `AppendTimes` adds. */
 export interface PreparedRequest extends ProduceRequest {
-  /** Set if the batch has the leader's time, and called unless the batch is refused or a retry. Such a batch is not merged, so that its entry has one time. */
-  readonly onStampUsed?: () => void;
+  /** Set if the batch has the leader's time, and called unless the batch is refused or a retry. A merge calls it again, with the time of the entry. */
+  readonly onStampUsed?: (timeMs: number) => void;
   /** Whether the limit on memory has admitted the batch already. */
   readonly hasWaited?: boolean;
 }

@@ -54,8 +54,9 @@ import { proposeTrim, trim, untilMarked } from "./retention/trim.js";
 import { LocalTransactions } from "./transactions/local-transactions.js";
 import type { TransactionOptions } from "./transactions/transaction-services.js";
 import { AppendTimes } from "./write/append-times.js";
+import { checkRoom } from "./write/check-room.js";
 import { InflightBytes } from "./write/inflight-bytes.js";
-import { checkRoom, type ProduceOptions } from "./write/produce.js";
+import type { ProduceOptions } from "./write/produce.js";
 import type { ProduceAdmission } from "./write/produce-admission.js";
 import { produceInTransaction } from "./write/produce-in-transaction.js";
 

@@ -6,9 +6,10 @@ import { bytesBesideValue, keyHash, type RecordCodec, type RecordLayout } from "
 import { DeltaClearing } from "../wire/codecs/delta-clearing.js";
 import { RecordsCursor, RecordsEncoder } from "../wire/codecs/records-codec.js";
 import { codecName, hasNativeZstd, loadCodec } from "../wire/compression/codecs.js";
+import { smallCodec } from "../wire/compression/small-codecs.js";
 import { uncompressBatch } from "../wire/compression/uncompress-batch.js";
-import { crc32c } from "../wire/kafka-batches/crc32c.js";
-import { kafkaToRecords } from "../wire/kafka-batches/kafka-to-records.js";
+import { writeBatchHeader } from "../wire/kafka-batches/batch-header.js";
+import { kafkaToRecords, plainKafkaToRecords } from "../wire/kafka-batches/kafka-to-records.js";
 import { withAppendTime } from "../wire/kafka-batches/with-append-time.js";
 
 const SLICE_BYTES = MIB;
@@ -21,7 +22,26 @@ export const recordCodec: RecordCodec = {
 
   gzip: async (body) => (await loadCodec("gzip")).compress(body),
 
-  crc32c,
+  fromPlainKafka: (body, baseTimestampMs) => plainKafkaToRecords("the batch", { baseTimestampMs, body }),
+
+  writeKafkaHeader(batch, { recordCount, baseTimestampMs, maxTimestampMs }, attributes) {
+    writeBatchHeader(batch, { baseOffset: 0, offsetSpan: recordCount, recordCount, leaderEpoch: -1, attributes, baseTimestampMs, maxTimestampMs });
+  },
+
+  uncompressSmall(codec, bytes, bytesMax) {
+    try {
+      return smallCodec(codec)?.uncompress(bytes, bytesMax);
+    } catch {
+      // The batch is then stored as it has arrived, and its readers report any damage.
+      return undefined;
+    }
+  },
+
+  compressSmall(codec, bytes) {
+    const packed = smallCodec(codec)?.compress(bytes);
+    // A copy, so that the log's cache does not keep the codec's larger buffer.
+    return packed !== undefined && packed.length < bytes.length ? Buffer.from(packed) : undefined;
+  },
 
   cursor: (body) => new RecordsCursor(body),
 

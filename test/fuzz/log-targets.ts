@@ -125,6 +125,7 @@ export const logTargets: readonly Target[] = [
   entry("an entry of group offsets", decodeGroupOffsetsEntry, encodeGroupOffsetsEntry({ nowMs: 5, changes: [commit, commit] })),
   entry("a record index", decodeJobIndex, encodeJobIndex({ occurrence: { scheduleId: 1, timeMs: 2 }, jobs: [job, { ...job, position: 1, jobId: "" }] })),
   entry("the index of a merged batch", (bytes) => decodeMergedIndex(bytes, 4), encodeMergedIndex([part, part]).bytes),
+  entry("the index of a merged batch with jobs", (bytes) => decodeMergedIndex(bytes, 4), encodeMergedIndex([part, part], Buffer.of(1, 0, 0, 9)).bytes),
   entry("the origins of a copy", (bytes) => readOrigins(new ByteReader(bytes)), encodeOrigins(["first", "second"])),
   entry("carried records", decodeCarriedRecords, encodeCarried({ from: 8, to: 20 }, carried)),
   entry("a chunk of compaction", decodeCompactionStep, encodedChunk()),

@@ -83,7 +83,8 @@ export class FakeReplica implements Replica {
     }
     const placed = { index: logIndex(this.log.lastIndex + 1), term: this.term, baseOffset: this.log.endOffset };
     const frame = version1Frame({ ...placed, kind: proposal.kind, batch: proposal.batch ?? NO_BATCH, body: proposal.body });
-    this.frames.push(proposal.recordIndex === undefined ? frame : { ...frame, version: 2, recordIndex: proposal.recordIndex });
+    const { recordIndex, bodyFormat = frame.bodyFormat } = proposal;
+    this.frames.push(recordIndex === undefined && bodyFormat === frame.bodyFormat ? frame : { ...frame, version: 2, recordIndex, bodyFormat });
     options.placed?.(placed);
     this.#waiting.push({ placed, done });
     this.#onDisk.push(() => options.onDisk?.(placed));

@@ -2,7 +2,7 @@
  * The record index of a batch: the options of its records for queue groups, as the leader has resolved them. Replicas apply it without reading the body.
  *
  * Format (`bytes.ts`): the version 1, the id of a schedule or 0, the time of its occurrence if there is an id, then the jobs until the end. A job has its
- * position, the priority and flags as one number, and the fields that the flags name. `merged-index.ts` and `half-index.ts` take the numbers 2 and 3.
+ * position, the priority and flags as one number, and the fields that the flags name. `merged-index.ts` and `half-index.ts` take the numbers 2 to 4.
  */
 
 import { QuireError } from "../../base/errors.js";
@@ -72,15 +72,28 @@ export function encodeJobIndex({ occurrence, jobs }: JobIndex): Buffer {
   writer.number(VERSION);
   writer.number(occurrence?.scheduleId ?? 0);
   if (occurrence !== undefined) writer.number(occurrence.timeMs);
-  for (const job of jobs) writeJob(writer, job);
+  for (const job of jobs) writeJob(writer, job, 0);
   return writer.written;
 }
 
-function writeJob(writer: ByteWriter, job: IndexedJob): void {
+/** Returns the index of a batch that consists of these batches. */
+export function joinJobIndexes(batches: readonly { readonly recordCount: number; readonly jobs: readonly IndexedJob[] }[]): Buffer {
+  const writer = new ByteWriter();
+  writer.number(VERSION);
+  writer.number(0);
+  let recordsBefore = 0;
+  for (const { recordCount, jobs } of batches) {
+    for (const job of jobs) writeJob(writer, job, recordsBefore);
+    recordsBefore += recordCount;
+  }
+  return writer.written;
+}
+
+function writeJob(writer: ByteWriter, job: IndexedJob, recordsBefore: number): void {
   const { position, priority, dueMs, expiresMs, key, tenant, jobId, uniqueUntilMs, isDuplicate } = job;
   const times = (dueMs === 0 ? 0 : Flag.due) | (expiresMs === 0 ? 0 : Flag.expires);
   const names = (key === 0 ? 0 : Flag.key) | (tenant === 0 ? 0 : Flag.tenant) | (jobId === "" ? 0 : Flag.jobId);
-  writer.number(position);
+  writer.number(recordsBefore + position);
   writer.number(
     (job.tenantCheck ?? 0) * TENANT_CHECK_UNIT + (priority | times | names | (isDuplicate ? Flag.duplicate : 0) | featureFlags(job) | listFlags(job)),
   );

@@ -1,4 +1,8 @@
+import type { KafkaCompression } from "../../base/records/kafka-batch.js";
 import type { RecordBatchHeader } from "../../base/records/record-batch.js";
+
+/** The compressions of both formats. */
+export type CodecName = keyof typeof KafkaCompression;
 
 export interface DecodedRecord {
   readonly key: Buffer | undefined;
@@ -51,15 +55,21 @@ export interface KafkaRecordBatch {
   readonly body: Buffer;
 }
 
-/** The port through which queue groups, filters, copies, compaction, append times and the conversion for readers read the bodies of batches. Nothing else in a broker reads them. */
+/** The port through which queue groups, filters, copies, compaction, merges, append times and the conversion for readers read the bodies of batches. Nothing else in a broker reads them. */
 export interface RecordCodec {
   /** @throws QuireError CORRUPT_BATCH; UNSUPPORTED if this process lacks the compression */
   uncompress(records: CompressedRecords): Promise<Buffer>;
   /** Returns the records of a Kafka batch, uncompressed and in Quire's format. Awaits `pause` now and then. @throws QuireError as `uncompress` */
   fromKafka(batch: KafkaRecordBatch, pause: () => Promise<void>): Promise<Buffer>;
   gzip(body: Buffer): Promise<Buffer>;
-  /** The checksum of Kafka's batches. */
-  crc32c(bytes: Buffer): number;
+  /** Like `fromKafka`, for a small batch whose records are uncompressed, whatever its header says. */
+  fromPlainKafka(batch: Buffer, baseTimestampMs: number): Buffer;
+  /** Writes the header of a Kafka batch without a producer into the first bytes of `batch`, whose records are in place. */
+  writeKafkaHeader(batch: Buffer, about: Pick<RecordBatchHeader, "recordCount" | "baseTimestampMs" | "maxTimestampMs">, attributes: number): void;
+  /** Returns undefined if the bytes are damaged, contain more than `bytesMax`, or cannot be uncompressed at once. */
+  uncompressSmall(codec: Exclude<CodecName, "none">, bytes: Buffer, bytesMax: number): Buffer | undefined;
+  /** Returns undefined if the bytes do not shrink, or cannot be compressed at once. */
+  compressSmall(codec: Exclude<CodecName, "none">, bytes: Buffer): Buffer | undefined;
   cursor(body: Buffer): RecordCursor;
   /** Returns the records with timestamp deltas of 0, at the same size. @throws QuireError CORRUPT_BATCH */
   clearDeltas(body: Buffer): Buffer;

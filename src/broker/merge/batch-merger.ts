@@ -1,19 +1,15 @@
 import { QuireError } from "../../base/errors.js";
 import { type Offset, offset, type Term } from "../../base/ids.js";
-import { limits } from "../../base/limits.js";
-import type { RecordBatchHeader } from "../../base/records/record-batch.js";
-import type { Committed, Placed, Proposal, Replica } from "../../replica/replica-ports.js";
-import type { ProduceRequest } from "../data-plane-port.js";
+import type { Committed, Placed, Replica } from "../../replica/replica-ports.js";
 import type { RecordCodec } from "../formats/record-codec.js";
-import { type EncodedBatch, mergedBytesMax } from "./merge-records.js";
-import { areAlike, isPart, mergedEntry } from "./waiting-parts.js";
+import type { Part } from "./part.js";
+import { type WaitingBatch, WaitingParts } from "./waiting-parts.js";
 
 /** An admitted batch. Its callbacks are those of `Replica.propose`, with the offset of the batch's own first record. */
-export interface AdmittedBatch {
-  readonly proposal: Proposal & EncodedBatch;
+export interface AdmittedBatch extends WaitingBatch {
   /** Called with true when the batch begins to wait in the merger, and with false just before it is proposed. */
   waits(isWaiting: boolean): void;
-  placed(term: Term): void;
+  placed(term: Term, baseOffset: Offset): void;
   onDisk(term: Term, baseOffset: Offset): void;
   settle(outcome: Committed | Error): void;
 }
@@ -32,47 +28,40 @@ export class BatchMerger {
   readonly term: Term;
   readonly #replica: Replica;
   readonly #records: RecordCodec;
-  #waiting: AdmittedBatch[] = [];
-  #waitingBytes = 0;
+  #waiting: WaitingParts<AdmittedBatch>;
   #newest: EntryProgress = { stage: "done", failure: undefined };
 
   constructor(replica: Replica, records: RecordCodec) {
     this.#records = records;
+    this.#waiting = new WaitingParts(records);
     this.#replica = replica;
     this.term = replica.term;
   }
 
   /**
-   * Returns whether a batch may wait. Proposes the waiting batches if it cannot join them. Call this before any check that depends on the end of the log.
+   * Proposes the waiting batches if a new one cannot join them. Call this before any check that depends on the end of the log.
    *
-   * @param bytesMax the limit for the size of a batch in this topic; 0 if the cluster does not allow merged batches
+   * @param bytesMax the limit for the size of a batch in this topic
    * @returns the refusal of the waiting batches, if any. It applies to this batch too, which would otherwise overtake them
    */
-  makeWay(request: ProduceRequest, batch: RecordBatchHeader, bytesMax: number): boolean | Error {
-    if (this.#newest.stage !== "writing" && this.#waiting.length === 0) return false;
-    const encoded = { batch, body: request.batch.body };
-    const mayWait = bytesMax > 0 && isPart(request, encoded);
-    const first = this.#waiting[0]?.proposal;
-    if (first === undefined) return mayWait;
-    const fits = this.#waitingBytes + mergedBytesMax(encoded) <= Math.min(bytesMax, limits.mergedBatchBytes);
-    if (mayWait && fits && areAlike(first, request, batch)) return true;
-    return this.flush() ?? mayWait;
+  makeWay(part: Part | undefined, bytesMax: number): Error | undefined {
+    // A callback of the proposal may admit further batches.
+    return this.#waiting.accepts(part, bytesMax) ? undefined : (this.flush() ?? this.makeWay(part, bytesMax));
   }
 
-  /** @param mayWait the result of `makeWay` */
+  /** Adds the batch for which `makeWay` was called last. */
   add(admitted: AdmittedBatch, mayWait: boolean): void {
     this.#waiting.push(admitted);
-    this.#waitingBytes += mergedBytesMax(admitted.proposal);
     if (mayWait && this.#newest.stage === "writing") admitted.waits(true);
     else this.flush();
   }
 
   /** Proposes the waiting batches now. Returns the error if they are refused at once. */
   flush(): Error | undefined {
-    const parts = this.#waiting;
+    const waiting = this.#waiting;
+    const parts = waiting.batches;
     if (parts.length === 0) return undefined;
-    this.#waiting = [];
-    this.#waitingBytes = 0;
+    this.#waiting = new WaitingParts(this.#records);
     const entry: EntryProgress = { stage: "proposed", failure: undefined };
     this.#newest = entry;
     for (const part of parts) part.waits(false);
@@ -85,7 +74,7 @@ export class BatchMerger {
     };
     const placed = (position: Placed): void => {
       entry.stage = "writing";
-      for (const part of parts) part.placed(position.term);
+      forEachAt(parts, position, placedAt);
     };
     const onDisk = (position: Placed): void => {
       forEachAt(parts, position, onDiskAt);
@@ -93,7 +82,7 @@ export class BatchMerger {
     };
     // The sequences were checked against the log of this term, and another leader may have appended the same batches since.
     if (this.#replica.term !== this.term) settle(new QuireError("LEADER_UNKNOWN", "the partition has had an election; send the batch again"));
-    else this.#replica.propose(proposalOf(parts, this.#records), settle, { placed, onDisk });
+    else this.#replica.propose(waiting.entry(), settle, { placed, onDisk });
     return entry.failure;
   }
 
@@ -122,13 +111,7 @@ export class BatchMergers {
   }
 }
 
-function proposalOf(parts: readonly AdmittedBatch[], records: RecordCodec): Proposal {
-  if (parts.length === 1) return (parts[0] as AdmittedBatch).proposal;
-  return mergedEntry(
-    parts.map(({ proposal }) => proposal),
-    records,
-  );
-}
+const placedAt = (part: AdmittedBatch, { term }: Placed, baseOffset: Offset): void => part.placed(term, baseOffset);
 
 const onDiskAt = (part: AdmittedBatch, { term }: Placed, baseOffset: Offset): void => part.onDisk(term, baseOffset);
 

@@ -1,5 +1,5 @@
 /** Joins the records of Kafka batches. Keys, values and headers keep their bytes, and only the deltas of timestamps and offsets are encoded again. */
-import { KafkaBatchAt as At, KAFKA_MAGIC, readInt64BE, writeInt64BE } from "../../base/records/kafka-batch.js";
+import { KafkaBatchAt as At, KafkaAttribute, kafkaAttributesOf, readInt64BE } from "../../base/records/kafka-batch.js";
 import type { EncodedBatch, RecordsSummary } from "./merge-records.js";
 import { fromZigzag, isText, read, toZigzag, varint, varintBytes, writeVarint } from "./varints.js";
 
@@ -11,14 +11,16 @@ const NULL = 1;
  * lengths below -1, or header keys that are not UTF-8.
  */
 export function isMergeableKafka({ batch, body }: EncodedBatch): boolean {
-  if (readInt64BE(body, At.baseTimestamp) !== batch.baseTimestampMs) return false;
+  // Readers ignore the timestamps in the records of a batch with an append time.
+  const hasOwnTimes = (kafkaAttributesOf(body) & KafkaAttribute.logAppendTime) === 0;
+  if (hasOwnTimes && readInt64BE(body, At.baseTimestamp) !== batch.baseTimestampMs) return false;
   let position = 0;
   for (let at: number = At.records; at < body.length; position++) {
     const end = fieldEnd(body, at, body.length);
     if (end <= read.end || body[read.end] !== 0) return false;
     const zigzag = varint(body, read.end + 1);
     const timestampMs = batch.baseTimestampMs + fromZigzag(zigzag);
-    if (zigzag < 0 || timestampMs < 0 || timestampMs > batch.maxTimestampMs) return false;
+    if (zigzag < 0 || (hasOwnTimes && (timestampMs < 0 || timestampMs > batch.maxTimestampMs))) return false;
     if (varint(body, read.end) !== toZigzag(position) || !areFields(body, read.end, end)) return false;
     at = end;
   }
@@ -65,20 +67,4 @@ export function joinKafkaRecords(parts: readonly EncodedBatch[], { baseTimestamp
     }
   }
   return into.subarray(0, to);
-}
-
-/** Writes the header of a batch without a producer, except for its checksum. */
-export function writeKafkaHeader(batch: Buffer, { recordCount, baseTimestampMs, maxTimestampMs }: RecordsSummary, attributes: number): void {
-  writeInt64BE(batch, At.baseOffset, 0);
-  batch.writeInt32BE(batch.length - At.leaderEpoch, At.length);
-  batch.writeInt32BE(-1, At.leaderEpoch);
-  batch[At.magic] = KAFKA_MAGIC;
-  batch.writeInt16BE(attributes, At.attributes);
-  batch.writeInt32BE(recordCount - 1, At.lastOffsetDelta);
-  writeInt64BE(batch, At.baseTimestamp, baseTimestampMs);
-  writeInt64BE(batch, At.maxTimestamp, maxTimestampMs);
-  writeInt64BE(batch, At.producerId, -1);
-  batch.writeInt16BE(-1, At.producerEpoch);
-  batch.writeInt32BE(-1, At.baseSequence);
-  batch.writeInt32BE(recordCount, At.recordCount);
 }

@@ -21,7 +21,8 @@ export const mergedBytesMax = ({ batch, body }: EncodedBatch): number => body.le
  * other producers. The check is stricter than protobuf: it accepts only known fields, and a timestamp only as the last field, within the batch's own range.
  */
 export function isMergeable({ batch, body }: EncodedBatch): boolean {
-  for (let at = 0; at < body.length; ) {
+  let count = 0;
+  for (let at = 0; at < body.length; count++) {
     const end = body[at] === RECORD ? spanEnd(body, at + 1, body.length) : -1;
     const deltaAt = end < 0 ? -1 : checkedFieldsEnd(body, read.end, end);
     if (deltaAt < 0) return false;
@@ -32,7 +33,7 @@ export function isMergeable({ batch, body }: EncodedBatch): boolean {
     }
     at = end;
   }
-  return true;
+  return count === batch.recordCount;
 }
 
 export interface RecordsSummary extends Pick<RecordBatchHeader, "recordCount" | "baseTimestampMs" | "maxTimestampMs"> {
@@ -53,11 +54,16 @@ export function summaryOf(parts: readonly EncodedBatch[]): RecordsSummary {
 /** Returns one batch without a producer, with the records of all parts. The parts must be mergeable, with one priority and base timestamps within hours. */
 export function mergeRecords(parts: readonly EncodedBatch[]): EncodedBatch {
   const about = summaryOf(parts);
-  const into = Buffer.allocUnsafe(about.bytesMax);
-  let length = 0;
-  for (const { batch, body } of parts) length = writeShifted(into, length, body, batch.baseTimestampMs - about.baseTimestampMs);
-  const body = into.subarray(0, length);
+  const body = joinRecords(parts, about);
   return { batch: Object.assign(plainHeader(body, about), { priority: parts[0]?.batch.priority ?? 0 }), body };
+}
+
+/** Returns only the body of `mergeRecords`. */
+export function joinRecords(parts: readonly EncodedBatch[], { baseTimestampMs, bytesMax }: RecordsSummary): Buffer {
+  const into = Buffer.allocUnsafe(bytesMax);
+  let length = 0;
+  for (const { batch, body } of parts) length = writeShifted(into, length, body, batch.baseTimestampMs - baseTimestampMs);
+  return into.subarray(0, length);
 }
 
 /** Writes the records of `body` with `shiftMs` added to their timestamp deltas. Returns the position after them. */

@@ -78,12 +78,13 @@ export class AppendTimes {
   /** @param request has a Kafka batch, or records without timestamp deltas */
   #stamp(request: PreparedRequest, done: Done, transaction?: AdmittedTransaction): Term | undefined {
     const { records, time } = this.#services;
-    const appendTimeMs = Math.floor(time.now().latestMs);
+    let appendTimeMs = Math.floor(time.now().latestMs);
     const body = request.batch.kafka === undefined ? request.batch.body : records.stampKafka(request.batch.body, appendTimeMs);
     const batch = { ...request.batch, body, crc32: undefined, baseTimestampMs: appendTimeMs, maxTimestampMs: appendTimeMs };
     let isNew = false;
-    const onStampUsed = (): void => {
+    const onStampUsed = (timeMs: number): void => {
       isNew = true;
+      appendTimeMs = timeMs;
     };
     const answer: Done = (outcome) => {
       if (outcome instanceof Error || request.acks === "none") done(outcome);

@@ -1,22 +1,22 @@
 import { InvariantError } from "../../base/assert.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
-import { MERGED_BATCHES_LEVEL, MERGED_KINDS_LEVEL } from "../../base/feature-level.js";
-import { type NodeId, type Offset, offset, type Term } from "../../base/ids.js";
+import { type Offset, offset, type Term } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import type { Duplicate } from "../../base/queues/job-options.js";
 import { BodyFormat } from "../../base/records/frame.js";
 import { Compression, type RecordBatchHeader } from "../../base/records/record-batch.js";
-import { metadataNotRead, readOnlyTopic } from "../../base/refusals.js";
+import { metadataNotRead } from "../../base/refusals.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
 import { filledBatchBytesOf, isLarge, sizeLimitsOf } from "../../base/topics/size-limits.js";
-import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
+import type { ClusterView, TopicSettings } from "../../cluster/view.js";
 import { type Committed, EntryKind, type Replica } from "../../replica/replica-ports.js";
 import { checkKeys } from "../compaction/check-keys.js";
 import type { OfferedBatch, PreparedRequest, ProduceRequest, ProduceResult } from "../data-plane-port.js";
 import type { RecordCodec } from "../formats/record-codec.js";
 import { largestTimestampMs } from "../formats/record-times.js";
 import type { AdmittedBatch, BatchMerger, BatchMergers } from "../merge/batch-merger.js";
+import { Part } from "../merge/part.js";
 import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
 import type { Expiring, Slot } from "../partition/deadlines.js";
 import type { ModuleLeaderships } from "../partition/module-leaderships.js";
@@ -30,9 +30,10 @@ import { checkNoFlows, checkTransactional } from "../transactions/check-transact
 import type { LocalTransactions } from "../transactions/local-transactions.js";
 import type { AdmittedTransaction } from "../transactions/transactions-port.js";
 import { checkBatch, checkOnlyValuesLarge, omitsLargestTimestamp } from "./check-batch.js";
+import { checkRoom, type RoomOptions } from "./check-room.js";
 import type { InflightBytes } from "./inflight-bytes.js";
 
-export interface ProduceOptions extends ConfirmOptions {
+export interface ProduceOptions extends ConfirmOptions, RoomOptions {
   readonly view: Pick<ClusterView, "featureLevel" | "ready" | "self" | "topic">;
   readonly mergers: BatchMergers;
   readonly inflight: InflightBytes;
@@ -47,12 +48,6 @@ export interface ProduceOptions extends ConfirmOptions {
   readonly onCommitted: (bytes: number, tookMs: number) => void;
   readonly recordBytesMax: number;
   readonly batchBytesMax: number;
-  /** Returns whether this broker's disk has room for this many more bytes, and reserves them if so. */
-  readonly hasRoom: (bytes: number) => boolean;
-  /** Whether the disk of another broker has room, according to its latest announcement. True while that broker is not connected. */
-  readonly hasRoomAt: (broker: NodeId) => boolean;
-  /** Whether another broker is connected to this one. */
-  readonly isAlive: (broker: NodeId) => boolean;
 }
 
 export type Done = (outcome: ProduceResult | Error) => void;
@@ -70,8 +65,8 @@ interface Admitted {
   /** Undefined unless the batch is new, and its topic is an AMQP queue with a length limit. */
   readonly reservation: Reservation | undefined;
   readonly merger: BatchMerger;
-  /** Whether the batch may wait for others, to share an entry with them. */
-  readonly mayWait: boolean;
+  /** Set if the batch may wait for others, to share an entry with them. */
+  readonly part: Part | undefined;
 }
 
 /** A permanent refusal: this leader would also refuse a retry of the batch. */
@@ -111,7 +106,7 @@ export function produce(options: ProduceOptions, request: PreparedRequest, answe
     refuse(options, request, { replica, why: admission.why }, done);
     return undefined;
   }
-  if (admission.kind === "next") request.onStampUsed?.();
+  if (admission.kind === "next") request.onStampUsed?.(admitted.batch.maxTimestampMs);
   const pending = new PendingProduce(options, request, admitted, done);
   if (admission.kind === "next") pending.propose();
   else pending.follow(admission.original);
@@ -189,22 +184,22 @@ function admit(options: ProduceOptions, request: PreparedRequest, transaction: A
   if (omitsLargestTimestamp(request.batch))
     Object.assign(batch, { maxTimestampMs: largestTimestampMs(batch.baseTimestampMs, options.records.cursor(request.batch.body)) });
   const merger = options.mergers.of(replica);
-  const mayMerge =
-    options.view.featureLevel >= (request.batch.kafka === undefined ? MERGED_BATCHES_LEVEL : MERGED_KINDS_LEVEL) && request.onStampUsed === undefined;
-  const mayWait = merger.makeWay(request, batch, mayMerge ? filledBatchBytesOf(options, topic.settings) : 0);
-  if (mayWait instanceof Error) throw partitions.explain(request, mayWait);
+  const intake = request.jobs && options.queues.intake(replica);
+  let part = Part.of(request, batch, options.view.featureLevel);
+  if (part !== undefined && request.jobs !== undefined && !intake?.mayWait(request.jobs)) part = undefined;
+  const refusal = merger.makeWay(part, filledBatchBytesOf(options, topic.settings));
+  if (refusal !== undefined) throw partitions.explain(request, refusal);
   if (request.isTransactional === true) options.transactions.participant(request, replica);
   const firstEpoch = transaction?.firstEpoch ?? batch.producerEpoch;
   if (transaction !== undefined) Object.assign(batch, { producerEpoch: transaction.epoch });
   const sequences = batch.producerId === 0 ? undefined : options.leaderships.of(replica, SequenceCheck);
   const admission = sequences === undefined ? ({ kind: "next" } as const) : admissionOf(options, request, { sequences, batch, firstEpoch });
-  const intake = request.jobs && options.queues.intake(replica);
-  if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined, reservation: undefined, merger, mayWait };
+  if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined, reservation: undefined, merger, part };
   if (compactionOf(topic.settings) !== undefined) checkCompacted(options, request);
   checkPriority(options, request);
   const indexed = request.jobs && intake?.index(request.batch, request.jobs, undefined, request.isTransactional);
   checkRoom(options, request, bytes, replica);
-  return { replica, batch, sequences, admission, intake, indexed, reservation: options.queues.reserve(request), merger, mayWait };
+  return { replica, batch, sequences, admission, intake, indexed, reservation: options.queues.reserve(request), merger, part };
 }
 
 /** Until the view is ready, the topic's settings come from an old snapshot, and must not cause a permanent refusal. */
@@ -262,44 +257,13 @@ function admissionOf(
 }
 
 /**
- * Refuses a batch unless W replicas, including this one, have free disk space. A batch that cannot be committed would also block the entries after it, such as
- * a `trim` entry that frees space. A broker that is down counts as having space, unless the disk of another replica is full.
- * Every source of records calls this, so it also refuses those of a read-only topic.
- */
-export function checkRoom(
-  { hasRoom, hasRoomAt, isAlive, partitions, view }: ProduceOptions,
-  { topic, partition }: TopicPartition,
-  bytes: number,
-  { configuration }: Replica,
-): void {
-  if (view.topic(topic)?.isReadOnly) throw readOnlyTopic(topic);
-  const refuseFull = (brokers: readonly NodeId[]): void => {
-    const disks = brokers.length === 1 ? `the disk of broker ${brokers[0]} is` : `the disks of brokers ${brokers.join(", ")} are`;
-    throw new QuireError(
-      "DISK_FULL",
-      `${disks} nearly full, and ${topic}/${partition} accepts no records; reads continue. Free space, shorten the retention time or add disk space`,
-      {
-        details: { topic, partition, brokers: brokers.join(",") },
-        retryAfterMs: 1_000,
-      },
-    );
-  };
-  const { incoming } = configuration;
-  for (const { voters, w } of incoming === undefined ? [configuration] : [configuration, incoming]) {
-    const full = voters.filter(({ nodeId }) => nodeId !== partitions.self && !hasRoomAt(nodeId));
-    if (full.length === 0) continue;
-    const available = voters.filter(({ nodeId }) => nodeId === partitions.self || (isAlive(nodeId) && hasRoomAt(nodeId)));
-    if (available.length < w) refuseFull(full.map(({ nodeId }) => nodeId));
-  }
-  if (!hasRoom(bytes)) refuseFull([partitions.self]);
-}
-
-/**
  * An admitted batch, with the callback for its outcome. The callback is called once: when the batch meets the condition of `acks`, when it has failed, or at
  * the deadline.
  */
 class PendingProduce implements Expiring, AdmittedBatch {
   readonly proposal: AdmittedBatch["proposal"];
+  readonly part: Part | undefined;
+  readonly jobs: AdmittedBatch["jobs"];
   readonly #options: ProduceOptions;
   readonly #request: ProduceRequest;
   readonly #admitted: Admitted;
@@ -315,6 +279,8 @@ class PendingProduce implements Expiring, AdmittedBatch {
     const { body, kafka } = request.batch;
     const bodyFormat = kafka && BodyFormat.kafkaBatch;
     this.proposal = { kind: EntryKind.records, batch, recordIndex: indexed?.recordIndex, isTransactional: request.isTransactional, bodyFormat, body };
+    this.part = admitted.part;
+    this.jobs = indexed?.jobs;
     this.#admitted = admitted;
     this.#admittedMs = options.clock.monotonicMs();
     this.#options = options;
@@ -324,22 +290,23 @@ class PendingProduce implements Expiring, AdmittedBatch {
   }
 
   propose(): void {
-    const { replica, batch, sequences, reservation, merger, mayWait } = this.#admitted;
+    const { replica, batch, sequences, reservation, merger, part } = this.#admitted;
     this.#begun = sequences?.begin(batch);
     reservation?.proposed();
     // A batch with acks=none must not wait for a disk.
-    merger.add(this, mayWait && this.#request.acks !== "none");
+    merger.add(this, part !== undefined && this.#request.acks !== "none");
     this.#options.queues.batchProposed(replica);
   }
 
   waits(isWaiting: boolean): void {
     if (isWaiting) this.placedIn = this.#admitted.merger.term;
+    this.#admitted.indexed?.waits(isWaiting);
     if (this.#begun !== undefined) this.#begun.mayBeFollowed = isWaiting;
   }
 
-  placed(term: Term): void {
+  placed(term: Term, baseOffset: Offset): void {
     this.placedIn = term;
-    this.#admitted.indexed?.placed();
+    this.#admitted.indexed?.placed(baseOffset);
     if (this.#begun !== undefined) this.#begun.mayBeFollowed = true;
     if (this.#request.acks === "none") this.#answer(unconfirmed(term));
   }

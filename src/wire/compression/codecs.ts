@@ -63,7 +63,7 @@ const boundedBy = (bytesMax: number, possibleBytes = bytesMax): object => ({
 });
 
 /** Level 3 saves about 90% of the bytes that level 6 would save, in less than half the time. */
-const GZIP_LEVEL = 3;
+export const GZIP_LEVEL = 3;
 /** The most output for one byte of input (zlib.net/zlib_tech.html). A batch can state any size, so the stated size alone must not decide an allocation. */
 const DEFLATE_GROWTH_MAX = 1_032;
 

@@ -32,7 +32,7 @@ export async function uncompressSnappy(bytes: Buffer, bytesMax: number): Promise
   return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts);
 }
 
-function* blocksOf(bytes: Buffer): Generator<Buffer> {
+export function* blocksOf(bytes: Buffer): Generator<Buffer> {
   const hasHeader = (at: number): boolean => bytes[at] === XERIAL_MAGIC[0] && XERIAL_MAGIC.equals(bytes.subarray(at, at + XERIAL_MAGIC.length));
   if (!hasHeader(0)) return yield bytes;
   for (let at = 0; at < bytes.length; ) {
@@ -49,7 +49,7 @@ function* blocksOf(bytes: Buffer): Generator<Buffer> {
 }
 
 /** A block begins with its uncompressed size as a varint. */
-function statedSize(block: Buffer): number {
+export function statedSize(block: Buffer): number {
   let size = 0;
   for (let at = 0; at < Math.min(5, block.length); at++) {
     const byte = block[at] as number;

@@ -20,9 +20,14 @@ async function loadLibrary(): Promise<Library> {
 }
 
 /** @throws QuireError UNSUPPORTED */
-export async function loadWasmCompress(): Promise<(body: Buffer) => Promise<Buffer>> {
+export function wasmLibrary(): Promise<Library> {
   shared[LIBRARY] ??= loadLibrary();
-  const { compress } = await shared[LIBRARY];
+  return shared[LIBRARY];
+}
+
+/** @throws QuireError UNSUPPORTED */
+export async function loadWasmCompress(): Promise<(body: Buffer) => Promise<Buffer>> {
+  const { compress } = await wasmLibrary();
   return async (body) => {
     const { buffer, byteOffset, byteLength } = compress(body);
     return Buffer.from(buffer, byteOffset, byteLength);
@@ -31,8 +36,7 @@ export async function loadWasmCompress(): Promise<(body: Buffer) => Promise<Buff
 
 /** @param frame one frame. If it states its size, the caller has checked that size against `bytesMax` */
 export async function uncompressWithWasm(frame: Buffer, bytesMax: number): Promise<Buffer> {
-  shared[LIBRARY] ??= loadLibrary();
-  const { decompress } = await shared[LIBRARY];
+  const { decompress } = await wasmLibrary();
   try {
     const { buffer, byteOffset, byteLength } = decompress(frame, { defaultHeapSize: bytesMax });
     return Buffer.from(buffer, byteOffset, byteLength);

@@ -7,34 +7,11 @@ import { limits } from "../../../src/base/limits.js";
 import { Compression, plainHeader } from "../../../src/base/records/record-batch.js";
 import { fragmentOfFrame } from "../../../src/broker/compaction/fragments.js";
 import { copiedBatch } from "../../../src/broker/copies/read-copy.js";
-import type { DataPlaneOptions } from "../../../src/broker/data-plane.js";
-import type { OfferedBatch, ProduceRequest } from "../../../src/broker/data-plane-port.js";
-import { partsOf } from "../../../src/broker/formats/merged-index.js";
+import type { OfferedBatch } from "../../../src/broker/data-plane-port.js";
 import { BASE_TIMESTAMP_MS, batchOf } from "../../support/batches.js";
-import { AT, fixture } from "../fixture.js";
+import { busyLeader } from "./busy-leader.js";
 
 const from = (producerId: number, baseSequence: number, values = ["a", "b"]): OfferedBatch => batchOf(values, { producerId, baseSequence });
-
-/** A leader that is writing an entry with the record at offset 0. */
-function busyLeader(change: Partial<DataPlaneOptions> = {}) {
-  const scene = fixture(change);
-  const { dataPlane, replica, view } = scene;
-  view.featureLevel = MERGED_BATCHES_LEVEL;
-  replica.commitsAtOnce = false;
-  dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch: batchOf(["first"]) }, () => {});
-  /** The offset or the reason of the refusal for each sent batch; undefined until it is answered. */
-  const answers: (number | string | undefined)[] = [];
-  const send = (batch: OfferedBatch, request: Partial<ProduceRequest> = {}) => {
-    const at = answers.push(undefined) - 1;
-    return dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch, ...request }, (outcome) => {
-      assert.equal(answers[at], undefined, "one outcome");
-      answers[at] = outcome instanceof Error ? (outcome as QuireError).reason : outcome.baseOffset;
-    });
-  };
-  /** The record counts of the parts of each entry after the first. */
-  const entries = (): number[][] => replica.frames.slice(1).map((frame) => partsOf(frame).map(({ recordCount }) => recordCount));
-  return { ...scene, send, answers, entries };
-}
 
 test("batches that arrive while an entry is written become one entry, and each gets its own offset at its own acks level", () => {
   const { replica, dataPlane, send, answers, entries } = busyLeader();

@@ -28,6 +28,11 @@ interface Namesake extends Pick<IndexedJob, "expiresMs" | "skippedBy"> {
 /** A record with an id that is no duplicate, and is not applied yet. */
 export interface PlacedId extends Namesake, KnownJobId {
   readonly jobId: string;
+  readonly position: number;
+  /** Only a guess until the batch has its place in the log. */
+  offset: number;
+  /** Whether the batch waits for others, to share an entry with them. */
+  isWaiting: boolean;
   readonly owner: TransactionId | undefined;
   readonly replaces: readonly number[] | undefined;
   /** The record before it, if that was not applied either. */
@@ -35,8 +40,13 @@ export interface PlacedId extends Namesake, KnownJobId {
   isApplied: boolean;
 }
 
-/** `originalOffset` is set if no group runs the record. */
-export type IdVerdict = Pick<IndexedJob, "replaces" | "skippedBy" | "rivals"> & { readonly originalOffset?: number | undefined };
+type PlacedIds = Pick<ReadonlyMap<string, PlacedId>, "get">;
+
+/** `originalOffset` is set if no group runs the record. If `original` is set too, the offset may still change with it. */
+export type IdVerdict = Pick<IndexedJob, "replaces" | "skippedBy" | "rivals"> & {
+  readonly originalOffset?: number | undefined;
+  readonly original?: PlacedId | undefined;
+};
 
 const NEW: IdVerdict = {};
 const unlessEmpty = (values: readonly number[]): readonly number[] | undefined => (values.length > 0 ? values : undefined);
@@ -48,7 +58,7 @@ export class BatchIds {
   readonly recalled: number[] = [];
   readonly #partition: LedQueuePartition;
   readonly #groups: IdGroups;
-  readonly #placedIds: ReadonlyMap<string, PlacedId>;
+  readonly #placedIds: PlacedIds;
   readonly #owner: TransactionId | undefined;
   readonly #nowMs: number;
   readonly #newest = new Map<string, PlacedId>();
@@ -56,7 +66,7 @@ export class BatchIds {
   /** By group, the jobs whose success is not applied yet. */
   #succeeded: Map<number, Set<number>> | undefined;
 
-  constructor(partition: LedQueuePartition, groups: IdGroups, placedIds: ReadonlyMap<string, PlacedId>, owner: TransactionId | undefined) {
+  constructor(partition: LedQueuePartition, groups: IdGroups, placedIds: PlacedIds, owner: TransactionId | undefined) {
     this.#partition = partition;
     this.#groups = groups;
     this.#placedIds = placedIds;
@@ -74,12 +84,12 @@ export class BatchIds {
       this.#checkOwner(jobId, previous === undefined ? uncommittedOwner(this.#partition, newest.offset) : previous.owner);
       if (idMode === IdMode.unique) verdict = this.#judgeUnique(this.#namesakes(jobId, previous));
       else if (idMode === IdMode.replace) verdict = { replaces: unlessEmpty(this.#namesakes(jobId, previous).map(({ offset }) => offset)) };
-      else if (newest.uniqueUntilMs > this.#nowMs) verdict = { originalOffset: newest.offset };
+      else if (newest.uniqueUntilMs > this.#nowMs) verdict = { originalOffset: newest.offset, original: previous };
     }
     if (verdict.originalOffset !== undefined) return verdict;
     const { replaces, skippedBy } = verdict;
     const offset = replica.log.endOffset + position;
-    const placed = { jobId, offset, uniqueUntilMs, expiresMs, replaces, skippedBy, owner: this.#owner, previous, isApplied: false };
+    const placed = { jobId, position, offset, isWaiting: false, uniqueUntilMs, expiresMs, replaces, skippedBy, owner: this.#owner, previous, isApplied: false };
     this.#newest.set(jobId, placed);
     this.added.push(placed);
     return verdict;

@@ -35,12 +35,19 @@ const invalidField = (field: string, description: string): QuireError =>
 /** The record index of a batch that is about to be proposed. */
 export interface IndexedBatch {
   readonly recordIndex: RecordIndex;
+  readonly jobs: readonly IndexedJob[];
+  /** Their offsets are final after `placed`. */
   readonly duplicates: readonly Duplicate[];
+  /** Must be called with true when the batch begins to wait for others, and with false just before it is proposed. */
+  waits(isWaiting: boolean): void;
   /** Must be called when the batch gets its position in the log. */
-  placed(): void;
+  placed(baseOffset: number): void;
   /** Must be called with the outcome of the proposal. */
   settled(): void;
 }
+
+/** A duplicate, and its original that is not applied yet. */
+type Repetition = readonly [duplicate: { originalOffset: number }, original: PlacedId];
 
 /** Checks the job options of new batches, finds duplicates, and makes the record index. */
 export class JobIntake {
@@ -49,6 +56,9 @@ export class JobIntake {
   readonly #placedIds = new Map<string, PlacedId>();
   /** The jobs that these batches replace. */
   readonly #replacing = new Set<number>();
+  /** The job ids of admitted batches that are not in the log yet. */
+  readonly #unplacedIds = new Map<string, PlacedId>();
+  readonly #unappliedIds = { get: (jobId: string) => this.#waitingId(jobId) ?? this.#placedIds.get(jobId) };
   readonly #groups: IdGroups;
 
   constructor(partition: LedQueuePartition, groups: IdGroups) {
@@ -63,8 +73,9 @@ export class JobIntake {
     this.#check(batch, given, nowMs);
     const keys = batch.compression === Compression.none ? services.records.layout(batch.body, batch.recordCount, batch.body.length).keys : undefined;
     const owner = isTransactional ? { producerId: batch.producerId, epoch: batch.producerEpoch } : undefined;
-    const ids = new BatchIds(this.#partition, this.#groups, this.#placedIds, owner);
+    const ids = new BatchIds(this.#partition, this.#groups, this.#unappliedIds, owner);
     const duplicates: Duplicate[] = [];
+    const repetitions: Repetition[] = [];
     const jobs = given.map(({ position, keyHash: hash, options }): IndexedJob => {
       const { priority, delayMs, deliverAtMs, expiresAtMs, jobId, deduplicateMs, tenant, ttlMs } = options ?? NO_JOB_OPTIONS;
       const dueMs = delayMs > 0 ? nowMs + delayMs : deliverAtMs > nowMs ? deliverAtMs : 0;
@@ -86,16 +97,33 @@ export class JobIntake {
       if (jobId === "") return job;
       if (isTransactional) checkJobFeaturesEnabled(services.view, "job ids in transactions");
       if (options?.idMode === IdMode.recall) return ids.recall(job);
-      const { originalOffset, replaces, skippedBy, rivals } = ids.judge(job);
+      const { originalOffset, original, replaces, skippedBy, rivals } = ids.judge(job);
       job.isDuplicate = originalOffset !== undefined;
-      if (originalOffset !== undefined) duplicates.push({ position, originalOffset });
+      if (originalOffset !== undefined) {
+        const duplicate = { position, originalOffset };
+        duplicates.push(duplicate);
+        if (original !== undefined) repetitions.push([duplicate, original]);
+      }
       return options?.idMode ? Object.assign(job, { replaces, skippedBy, rivals }) : job;
     });
     this.#checkFlows(batch, jobs);
     this.#checkRoom(jobs, ids.added.length);
     // A worker has the job already, so the lingering grant must precede this batch in the log.
     if (ids.added.some(({ replaces }) => replaces?.some((offset) => this.#isGranting(offset)))) this.#partition.writer.flush();
-    return { recordIndex: this.#encode(batch, jobs, occurrence), duplicates, ...this.#tracking(ids) };
+    return { recordIndex: this.#encode(batch, jobs, occurrence), jobs, duplicates, ...this.#tracking(ids, repetitions) };
+  }
+
+  /**
+   * Whether the index of these jobs stays right if other entries overtake their batch. That is not so for a unique, replacing or recalling job with an earlier
+   * namesake: its index names offsets, and depends on the steps before it in the log.
+   */
+  mayWait(given: readonly BatchJob[]): boolean {
+    return given.every(({ options }, at) => {
+      if (!options?.idMode) return true;
+      const { jobId } = options;
+      if (this.#unplacedIds.has(jobId) || this.#placedIds.has(jobId) || this.#partition.state.jobIds.find(jobId) !== undefined) return false;
+      return given.findIndex((other) => other.options?.jobId === jobId) === at;
+    });
   }
 
   /** Whether a job may be replaced before a grant that is proposed now. A worker must then get it only after that grant is applied. */
@@ -122,20 +150,39 @@ export class JobIntake {
     return false;
   }
 
-  #tracking({ added, recalled }: BatchIds): Pick<IndexedBatch, "placed" | "settled"> {
+  /** A new batch shares the entry of the waiting ones. A proposal without a place may still be refused alone, and no group would then run the job. */
+  #waitingId(jobId: string): PlacedId | undefined {
+    const id = this.#unplacedIds.get(jobId);
+    if (id === undefined || id.isWaiting) return id;
+    const { topic, partition } = this.#partition;
+    const message = `an earlier job with the id ${JSON.stringify(jobId)} is not in the log of ${topic}/${partition} yet; try again in a moment`;
+    throw new QuireError("NOT_READY", message, { details: { topic, partition }, retryAfterMs: 5 });
+  }
+
+  #tracking({ added, recalled }: BatchIds, repetitions: readonly Repetition[]): Pick<IndexedBatch, "waits" | "placed" | "settled"> {
     return {
-      placed: () => {
+      waits: (isWaiting) => {
+        for (const id of added) {
+          id.isWaiting = isWaiting;
+          this.#unplacedIds.set(id.jobId, id);
+        }
+      },
+      placed: (baseOffset) => {
         for (const offset of recalled) this.#replacing.add(offset);
         for (const id of added) {
+          id.offset = baseOffset + id.position;
+          if (this.#unplacedIds.get(id.jobId) === id) this.#unplacedIds.delete(id.jobId);
           this.#placedIds.set(id.jobId, id);
           if (id.replaces !== undefined) for (const offset of id.replaces) this.#replacing.add(offset);
         }
+        for (const [duplicate, { offset }] of repetitions) duplicate.originalOffset = offset;
       },
       settled: () => {
         for (const offset of recalled) this.#replacing.delete(offset);
         for (const id of added) {
           id.isApplied = true;
           id.previous = undefined;
+          if (this.#unplacedIds.get(id.jobId) === id) this.#unplacedIds.delete(id.jobId);
           if (this.#placedIds.get(id.jobId) === id) this.#placedIds.delete(id.jobId);
           if (id.replaces !== undefined) for (const offset of id.replaces) this.#replacing.delete(offset);
         }
@@ -183,7 +230,7 @@ export class JobIntake {
     if (state.marks.offsets.size >= queueLimits.marksPerPartition && jobs.some(({ dueMs }) => dueMs !== 0)) {
       refuse("delayed records", queueLimits.marksPerPartition, "wait until some are finished");
     }
-    if (newIds > 0 && state.jobIds.size + this.#placedIds.size >= queueLimits.jobIdsPerPartition) {
+    if (newIds > 0 && state.jobIds.size + this.#placedIds.size + this.#unplacedIds.size >= queueLimits.jobIdsPerPartition) {
       refuse("job ids", queueLimits.jobIdsPerPartition, "wait until some jobs are finished, shorten the time for deduplication");
     }
   }

@@ -4,6 +4,7 @@ import type { Frame } from "../../../base/records/frame.js";
 import { ChunkDirectory } from "../../compaction/chunk-directory.js";
 import { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import { decodeJobIndex } from "../../formats/job-index.js";
+import { jobIndexOf } from "../../formats/merged-index.js";
 import type { ModuleState, ModuleStates } from "../../partition/partition-module.js";
 import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
 import type { JobsProgress } from "../../transactions/transactions-port.js";
@@ -137,7 +138,7 @@ export class QueueState implements ModuleState {
     this.finished.beginEntry(entry.acceptedTimeMs);
     if (entry.kind === EntryKind.queueSteps) this.results = decodeSteps(entry.body).map((step) => this.#applyStep(step, entry, logStartOffset) ?? noResult());
     else if (entry.kind === EntryKind.carriedRecords) this.#applyCarried(entry, logStartOffset);
-    else if (entry.recordIndex !== undefined) this.#applyIndex(entry, entry.recordIndex.bytes);
+    else this.#applyIndex(entry);
   }
 
   /** Returns the jobs that a transaction cannot hold, because their lease does not have them or another transaction holds them. */
@@ -233,7 +234,9 @@ export class QueueState implements ModuleState {
     return this.#states?.find(ChunkDirectory)?.compactedTo ?? 0;
   }
 
-  #applyIndex(entry: Frame, index: Buffer): void {
+  #applyIndex(entry: Frame): void {
+    const index = jobIndexOf(entry);
+    if (index === undefined) return;
     const { baseOffset, acceptedTimeMs, isTransactional } = entry;
     const { occurrence, jobs } = decodeJobIndex(index);
     if (occurrence !== undefined) this.occurrences.set(occurrence.scheduleId, occurrence.timeMs);

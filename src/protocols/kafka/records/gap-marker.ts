@@ -1,6 +1,6 @@
 import { KafkaAttribute, KafkaBatchAt, NO_TIMESTAMP } from "../../../base/records/kafka-batch.js";
+import { writeBatchHeader } from "../../../wire/kafka-batches/batch-header.js";
 import type { PartitionData } from "../protocol/fetch.js";
-import { writeBatchHeader } from "./batch-header.js";
 
 /** Its length, no attributes, two deltas of 0, a key of 4 bytes (version 0, abort), a value of 6 bytes (version 0, coordinator epoch 0), no headers. */
 const ABORT_RECORD = Buffer.of(32, 0, 0, 0, 8, 0, 0, 0, 0, 12, 0, 0, 0, 0, 0, 0, 0);

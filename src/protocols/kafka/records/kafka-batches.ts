@@ -8,7 +8,7 @@ import { Compression } from "../../../base/records/record-batch.js";
 import { isLarge } from "../../../base/topics/size-limits.js";
 import { loadCodec } from "../../../wire/compression/codecs.js";
 import { uncompressBatch } from "../../../wire/compression/uncompress-batch.js";
-import { writeBatchHeader } from "./batch-header.js";
+import { writeBatchHeader } from "../../../wire/kafka-batches/batch-header.js";
 import { RecordsToKafka } from "./records-to-kafka.js";
 
 const CACHE_BYTES = 16 * MIB;

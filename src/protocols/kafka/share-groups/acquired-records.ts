@@ -2,7 +2,7 @@
 import { QuireError } from "../../../base/errors.js";
 import type { LeaseDelivery } from "../../../broker/queues/queues-port.js";
 import { RecordsCursor } from "../../../wire/codecs/records-codec.js";
-import { writeBatchHeader } from "../records/batch-header.js";
+import { writeBatchHeader } from "../../../wire/kafka-batches/batch-header.js";
 import { timestampTypeOf } from "../records/kafka-batches.js";
 import { RecordsToKafka } from "../records/records-to-kafka.js";
 

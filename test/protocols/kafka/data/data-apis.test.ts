@@ -10,7 +10,7 @@ import { OffsetForLeaderEpochClient } from "../../../../src/protocols/kafka/clie
 import { ProduceClient } from "../../../../src/protocols/kafka/client/generated/produce.js";
 import type { KafkaConnection } from "../../../../src/protocols/kafka/client/kafka-connection.js";
 import { ErrorCode } from "../../../../src/protocols/kafka/protocol/error-codes.js";
-import { writeBatchHeader } from "../../../../src/protocols/kafka/records/batch-header.js";
+import { writeBatchHeader } from "../../../../src/wire/kafka-batches/batch-header.js";
 import { KafkaCluster } from "../../../support/kafka-cluster.js";
 import { kafkaBatch, kafkaRecord, recordsOfKafkaBatch, resealed } from "../../../support/kafka-records.js";
 import { until, WAIT_MS_MAX } from "../../../support/until.js";

@@ -30,7 +30,9 @@ export class AppendedJobs {
   /** `sent` is undefined for a record without options. `proposedMs` is the true time at which the leader has accepted it. */
   add(record: JobRecord, sent: SentJob | undefined, proposedMs: number): Problem | undefined {
     this.records.push(record);
-    return (sent && this.#optionsProblem(record, sent, proposedMs)) ?? this.#duplicateProblem(record, proposedMs);
+    // A leader decides about a duplicate on arrival, and the batch may then wait for others.
+    const decidedMs = record.isDuplicate ? (sent?.sentMs ?? proposedMs) : proposedMs;
+    return (sent && this.#optionsProblem(record, sent, proposedMs)) ?? this.#duplicateProblem(record, decidedMs);
   }
 
   /** The interval of a schedule must not change. */
@@ -59,11 +61,11 @@ export class AppendedJobs {
     return { invariant: "a job has the options with which it was sent", expected: JSON.stringify(sent), actual: JSON.stringify(record) };
   }
 
-  #duplicateProblem(record: JobRecord, proposedMs: number): Problem | undefined {
+  #duplicateProblem(record: JobRecord, decidedMs: number): Problem | undefined {
     const { jobId, isDuplicate, offset } = record;
     const original = this.#originals.get(jobId);
     if (jobId !== "" && !isDuplicate) this.#originals.set(jobId, record);
-    const leftMs = (original?.uniqueUntilMs ?? Number.NEGATIVE_INFINITY) - proposedMs;
+    const leftMs = (original?.uniqueUntilMs ?? Number.NEGATIVE_INFINITY) - decidedMs;
     if (isDuplicate ? original !== undefined && leftMs > -this.#time.behindMsMax : leftMs <= this.#time.aheadMsMax) return undefined;
     return {
       invariant: "a record is a duplicate if an earlier one has its job id, within the time for deduplication",

@@ -1,5 +1,5 @@
-import { KafkaBatchAt as At, KAFKA_MAGIC, writeInt64BE } from "../../../base/records/kafka-batch.js";
-import { crc32c } from "../../../wire/kafka-batches/crc32c.js";
+import { KafkaBatchAt as At, KAFKA_MAGIC, writeInt64BE } from "../../base/records/kafka-batch.js";
+import { crc32c } from "./crc32c.js";
 
 export interface BatchHeader {
   readonly baseOffset: number;
