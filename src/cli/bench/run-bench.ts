@@ -73,8 +73,8 @@ const terminalHost = (flags: ClusterFlags): BenchHost => ({
   },
 });
 
-/** Returns the options to print with the result: all except output options, folders and those of the connection. */
+/** Returns the options to print with the result: all except the callbacks of the parser, output options, folders and those of the connection. */
 const optionsOf = (args: Readonly<Record<string, unknown>>): Record<string, unknown> => {
   const { _, $0, json, data, profile, brokers, b, [UNPARSED]: unparsed, ...rest } = args;
-  return Object.fromEntries(Object.entries(rest).filter(([name, value]) => value !== undefined && !(name in tlsOptions)));
+  return Object.fromEntries(Object.entries(rest).filter(([name, value]) => value !== undefined && typeof value !== "function" && !(name in tlsOptions)));
 };
