@@ -37,7 +37,12 @@ const producing = {
   linger: text("How long a batch waits for more records, such as 5ms. Default: not at all"),
   "delay-target": text("How much delay a client at full speed may add to each acknowledgement. 0ms: it fills its send buffer. Default: the client's default"),
   acks: { choices: ["quorum", "leader", "none"] as const, default: "quorum" as const, describe: "Replicas that acknowledge a record" },
-  compression: compressionOption,
+  // The source of this advice is `npm run bench -- compression`.
+  compression: {
+    ...compressionOption,
+    describe:
+      "Compression of batches. For JSON in bulk, none costs clients least; gzip and zstd store a fifth, lz4 a third, and all three save brokers CPU time",
+  },
   producers: countWithDefault(1, "Number of clients that produce"),
   processes: countWithDefault(1, "Number of processes that run these clients"),
   "under-way": countWithDefault(0, "Maximum number of unacknowledged sends of each client. 0: limited only by its window and send buffer"),
