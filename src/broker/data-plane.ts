@@ -133,7 +133,7 @@ export class LocalDataPlane implements DataPlane {
       queues: this.queues,
       transactions: this.transactions,
       refusedBatches: new RefusedBatches(clock),
-      mergers: new BatchMergers(options.records),
+      mergers: new BatchMergers(options.records, clock, this.#deadlines),
     };
     const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});

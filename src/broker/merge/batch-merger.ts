@@ -1,8 +1,12 @@
 import { QuireError } from "../../base/errors.js";
 import { type Offset, offset, type Term } from "../../base/ids.js";
+import type { Clock } from "../../base/ports.js";
+import type { TopicSettings } from "../../cluster/view.js";
 import type { Committed, Placed, Replica } from "../../replica/replica-ports.js";
 import type { RecordCodec } from "../formats/record-codec.js";
+import type { Deadlines } from "../partition/deadlines.js";
 import type { Part } from "./part.js";
+import { type RoundMember, Rounds } from "./rounds.js";
 import { type WaitingBatch, WaitingParts } from "./waiting-parts.js";
 
 /** An admitted batch. Its callbacks are those of `Replica.propose`, with the offset of the batch's own first record. */
@@ -18,18 +22,24 @@ interface EntryProgress {
   /** `writing` from the entry's placement until it is on this broker's disk or has an outcome. */
   stage: "proposed" | "writing" | "done";
   failure: Error | undefined;
+  endRound: (() => void) | undefined;
 }
 
+type RoundsByFlush = Readonly<Record<TopicSettings["flush"], Rounds>>;
+
 /**
- * Proposes the batches of one partition during one term, in the order of their admission. While the newest entry is being written, small batches wait, and
- * then become one entry. No batch is placed after an earlier one was refused without its producer having been told, which keeps runs and sequences in order.
+ * Proposes the batches of one partition during one term, in the order of their admission. Small batches wait for the first round in which the partition's
+ * newest entry is written, and then become one entry. No batch is placed after an earlier one was refused without its producer having been told, which keeps
+ * runs and sequences in order.
  */
-export class BatchMerger {
+export class BatchMerger implements RoundMember {
   readonly term: Term;
   readonly #replica: Replica;
   readonly #records: RecordCodec;
   #waiting: WaitingParts<AdmittedBatch>;
-  #newest: EntryProgress = { stage: "done", failure: undefined };
+  #newest: EntryProgress = { stage: "done", failure: undefined, endRound: undefined };
+  /** The rounds for which the batches wait; undefined if none waits. */
+  #rounds: Rounds | undefined;
 
   constructor(replica: Replica, records: RecordCodec) {
     this.#records = records;
@@ -49,11 +59,26 @@ export class BatchMerger {
     return this.#waiting.accepts(part, bytesMax) ? undefined : (this.flush() ?? this.makeWay(part, bytesMax));
   }
 
-  /** Adds the batch for which `makeWay` was called last. */
-  add(admitted: AdmittedBatch, mayWait: boolean): void {
+  /** Adds the batch for which `makeWay` was called last. Without `rounds`, it is proposed at once. */
+  add(admitted: AdmittedBatch, rounds: Rounds | undefined): void {
     this.#waiting.push(admitted);
-    if (mayWait && this.#newest.stage === "writing") admitted.waits(true);
-    else this.flush();
+    if (rounds === undefined) return void this.flush();
+    admitted.waits(true);
+    this.#rounds = rounds;
+    if (!this.#isWriting()) rounds.join(this);
+  }
+
+  proposeInRound(written: () => void): boolean {
+    // A batch that could not wait may have become an entry since this merger joined.
+    if (this.#isWriting()) return false;
+    this.flush();
+    if (!this.#isWriting()) return false;
+    this.#newest.endRound = written;
+    return true;
+  }
+
+  #isWriting(): boolean {
+    return this.#newest.stage === "writing";
   }
 
   /** Proposes the waiting batches now. Returns the error if they are refused at once. */
@@ -62,7 +87,8 @@ export class BatchMerger {
     const parts = waiting.batches;
     if (parts.length === 0) return undefined;
     this.#waiting = new WaitingParts(this.#records);
-    const entry: EntryProgress = { stage: "proposed", failure: undefined };
+    this.#rounds = undefined;
+    const entry: EntryProgress = { stage: "proposed", failure: undefined, endRound: undefined };
     this.#newest = entry;
     for (const part of parts) part.waits(false);
     const settle = (outcome: Committed | Error): void => {
@@ -88,17 +114,21 @@ export class BatchMerger {
 
   #written(entry: EntryProgress): void {
     entry.stage = "done";
-    if (entry === this.#newest) this.flush();
+    entry.endRound?.();
+    if (entry === this.#newest) this.#rounds?.join(this);
   }
 }
 
 /** The mergers of the partitions that this broker leads. */
 export class BatchMergers {
+  /** Topics with `flush: interval` have their own rounds, because they must not wait for a sync. */
+  readonly rounds: RoundsByFlush;
   readonly #mergers = new WeakMap<Replica, BatchMerger>();
   readonly #records: RecordCodec;
 
-  constructor(records: RecordCodec) {
+  constructor(records: RecordCodec, clock: Clock, deadlines: Deadlines) {
     this.#records = records;
+    this.rounds = { batch: new Rounds(clock, deadlines), interval: new Rounds(clock, deadlines) };
   }
 
   of(replica: Replica): BatchMerger {

@@ -17,6 +17,7 @@ import type { RecordCodec } from "../formats/record-codec.js";
 import { largestTimestampMs } from "../formats/record-times.js";
 import type { AdmittedBatch, BatchMerger, BatchMergers } from "../merge/batch-merger.js";
 import { Part } from "../merge/part.js";
+import type { Rounds } from "../merge/rounds.js";
 import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
 import type { Expiring, Slot } from "../partition/deadlines.js";
 import type { ModuleLeaderships } from "../partition/module-leaderships.js";
@@ -65,8 +66,10 @@ interface Admitted {
   /** Undefined unless the batch is new, and its topic is an AMQP queue with a length limit. */
   readonly reservation: Reservation | undefined;
   readonly merger: BatchMerger;
-  /** Set if the batch may wait for others, to share an entry with them. */
+  /** Set if the batch may share an entry with others. */
   readonly part: Part | undefined;
+  /** Set if the batch waits for the next round. */
+  readonly rounds: Rounds | undefined;
 }
 
 /** A permanent refusal: this leader would also refuse a retry of the batch. */
@@ -187,6 +190,8 @@ function admit(options: ProduceOptions, request: PreparedRequest, transaction: A
   const intake = request.jobs && options.queues.intake(replica);
   let part = Part.of(request, batch, options.view.featureLevel);
   if (part !== undefined && request.jobs !== undefined && !intake?.mayWait(request.jobs)) part = undefined;
+  // A batch with acks=none must not wait for a disk.
+  const rounds = part === undefined || request.acks === "none" ? undefined : options.mergers.rounds[topic.settings.flush];
   const refusal = merger.makeWay(part, filledBatchBytesOf(options, topic.settings));
   if (refusal !== undefined) throw partitions.explain(request, refusal);
   if (request.isTransactional === true) options.transactions.participant(request, replica);
@@ -194,12 +199,12 @@ function admit(options: ProduceOptions, request: PreparedRequest, transaction: A
   if (transaction !== undefined) Object.assign(batch, { producerEpoch: transaction.epoch });
   const sequences = batch.producerId === 0 ? undefined : options.leaderships.of(replica, SequenceCheck);
   const admission = sequences === undefined ? ({ kind: "next" } as const) : admissionOf(options, request, { sequences, batch, firstEpoch });
-  if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined, reservation: undefined, merger, part };
+  if (admission.kind !== "next") return { replica, batch, sequences, admission, intake, indexed: undefined, reservation: undefined, merger, part, rounds };
   if (compactionOf(topic.settings) !== undefined) checkCompacted(options, request);
   checkPriority(options, request);
   const indexed = request.jobs && intake?.index(request.batch, request.jobs, undefined, request.isTransactional);
   checkRoom(options, request, bytes, replica);
-  return { replica, batch, sequences, admission, intake, indexed, reservation: options.queues.reserve(request), merger, part };
+  return { replica, batch, sequences, admission, intake, indexed, reservation: options.queues.reserve(request), merger, part, rounds };
 }
 
 /** Until the view is ready, the topic's settings come from an old snapshot, and must not cause a permanent refusal. */
@@ -290,11 +295,10 @@ class PendingProduce implements Expiring, AdmittedBatch {
   }
 
   propose(): void {
-    const { replica, batch, sequences, reservation, merger, part } = this.#admitted;
+    const { replica, batch, sequences, reservation, merger, rounds } = this.#admitted;
     this.#begun = sequences?.begin(batch);
     reservation?.proposed();
-    // A batch with acks=none must not wait for a disk.
-    merger.add(this, part !== undefined && this.#request.acks !== "none");
+    merger.add(this, rounds);
     this.#options.queues.batchProposed(replica);
   }
 

@@ -7,10 +7,11 @@ import { partsOf } from "../../../src/broker/formats/merged-index.js";
 import { batchOf } from "../../support/batches.js";
 import { AT, fixture } from "../fixture.js";
 
-/** A leader that is writing an entry with the record at offset 0. */
+/** A leader that is writing an entry with the record at offset 0. Its rounds do not wait for the end of the turn. */
 export function busyLeader(change: Partial<DataPlaneOptions> = {}, featureLevel = MERGED_BATCHES_LEVEL) {
   const scene = fixture(change);
-  const { dataPlane, replica, view } = scene;
+  const { dataPlane, replica, view, clock } = scene;
+  clock.soon = (run) => run();
   view.featureLevel = featureLevel;
   replica.commitsAtOnce = false;
   dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch: batchOf(["first"]) }, () => {});

@@ -57,6 +57,7 @@ test("uncommitted batches take room, and failed ones give it back", async () => 
   queue.replica.commitsAtOnce = false;
   const first = queue.offer(["a", "b"]);
   assert.equal(overflowIn(await queue.offer(["c"])), "0-0");
+  await queue.pass();
   queue.replica.failAll(new QuireError("QUORUM_UNAVAILABLE", "no quorum"));
   await first;
   void queue.offer(["c"]);
