@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Metadata } from "@grpc/grpc-js";
 import { QuireError } from "../../../src/base/errors.js";
 import { logIndex } from "../../../src/base/ids.js";
 import { MIB } from "../../../src/base/limits.js";
@@ -9,17 +10,24 @@ import type { ProduceResult } from "../../../src/broker/data-plane-port.js";
 import { partsOf } from "../../../src/broker/formats/merged-index.js";
 import { activeProducers } from "../../../src/broker/transactions/participant/active-producers.js";
 import { offerKafkaBatch } from "../../../src/protocols/kafka/records/offer-kafka-batch.js";
+import { Code, Encoding, MessageType, messagingService } from "../../../src/protocols/rocketmq/messages.js";
+import { callUnary } from "../../../src/wire/call.js";
+import { RawClient as AmqpClient } from "../../support/amqp/raw-client.js";
 import { BASE_TIMESTAMP_MS, batchOf, headerOf } from "../../support/batches.js";
 import { kafkaBatch, kafkaRecord } from "../../support/kafka-records.js";
+import { RawClient as MqttClient } from "../../support/mqtt/raw-client.js";
+import { prepareMqtt } from "../run/mqtt/prepare-mqtt.js";
 import { GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 import { openSend, readValues, recordOf } from "./send-client.js";
+import { ScenarioQueue } from "./stored-queue-support.js";
 
 /** Writes directly to the leader, so that the batches of one turn meet. Each value has a producer of its own. */
-async function atLeader(scenario: Scenario, { topic }: ScenarioClient) {
+async function atLeader(scenario: Scenario, { topic }: ScenarioClient, queue?: ScenarioQueue) {
   await scenario.until(() => scenario.leader);
   await scenario.sleep(SECOND_MS);
-  const { dataPlane, view } = scenario.leader?.routing ?? assert.fail();
-  const replica = scenario.leader?.replicas?.get(view.topic(topic.name)?.assignments[0]?.replicaSetId ?? assert.fail()) ?? assert.fail();
+  const { leader } = queue ?? scenario;
+  const { dataPlane, view } = leader?.routing ?? assert.fail();
+  const replica = leader?.replicas?.get(view.topic(queue?.on().topic ?? topic.name)?.assignments[0]?.replicaSetId ?? assert.fail()) ?? assert.fail();
   const send = (value: number, how?: Partial<JobOptions> | "kafka") =>
     new Promise<ProduceResult>((resolve, reject) => {
       const producerId = 100 + value;
@@ -104,3 +112,54 @@ test("the jobs that the writers of several brokers send share entries", () =>
       numbers(150),
     );
   }));
+
+type Publisher = (ports: ReturnType<Scenario["network"]["portsOf"]>, host: string, topic: string) => Promise<(body: string) => unknown>;
+
+const PUBLISHERS: Record<"amqp" | "mqtt" | "rocketmq", Publisher> = {
+  async amqp({ connectSocket }, host, queue) {
+    const client = new AmqpClient(connectSocket(`${host}:5672`));
+    await client.open();
+    await client.call(1, "channel.open");
+    return (body) => client.publish(1, body, { routingKey: queue, properties: { expiration: "600000" } });
+  },
+  async mqtt({ connectSocket }, host) {
+    const client = new MqttClient(connectSocket(`${host}:1883`));
+    await client.connect({ clientId: host });
+    return (body) => client.publish("devices/a", body, { qos: 0, retain: true });
+  },
+  async rocketmq({ dial }, host, name) {
+    const channel = dial(`${host}:8081`, {});
+    const metadata = new Metadata();
+    metadata.set("x-mq-client-id", host);
+    return async (body) => {
+      const systemProperties = { messageId: body, messageType: MessageType.NORMAL, bodyEncoding: Encoding.IDENTITY };
+      const { status } = await callUnary(
+        channel,
+        messagingService.SendMessage,
+        { messages: [{ topic: { name }, body: Buffer.from(body), systemProperties }] },
+        { metadata },
+      );
+      assert.equal(status?.code, Code.OK, status?.message);
+    };
+  },
+};
+
+for (const protocol of ["amqp", "mqtt", "rocketmq"] as const) {
+  test(`the messages of ${protocol} clients at several brokers share entries`, () =>
+    Scenario.run(
+      async (scenario, client) => {
+        const topic = client.topic.name;
+        if (protocol === "mqtt") await prepareMqtt(scenario.brokers, { filter: "devices/#", topic, partitions: 0 }, 1);
+        const queue = protocol === "amqp" ? await ScenarioQueue.declare(scenario, topic) : undefined;
+        const { replica, partCounts } = await atLeader(scenario, client, queue);
+        const publishers = await Promise.all(
+          scenario.brokers.map(({ machine }) => PUBLISHERS[protocol](scenario.network.portsOf(client.process), machine.name, topic)),
+        );
+        await Promise.all(numbers(150).map((value) => scenario.sleep(0.3 * value).then(() => publishers[value % 3]?.(`${value}`))));
+        await scenario.until(() => replica.log.endOffset === 150);
+        assert.ok((await partCounts()).some((count) => count > 1));
+      },
+      {},
+      { listeners: [protocol] },
+    ));
+}
