@@ -29,7 +29,9 @@ export interface ScenarioClient {
   readonly process: SimProcess;
 }
 
-type BrokerChoices = Partial<Pick<SimBrokerOptions, "measures" | "racks" | "listensForCalls" | "listeners" | "keepsGroups" | "flags" | "openTierStore">> & {
+type BrokerChoices = Partial<
+  Pick<SimBrokerOptions, "measures" | "racks" | "listensForCalls" | "listeners" | "keepsGroups" | "flags" | "openTierStore" | "journalBytesMax">
+> & {
   readonly seed?: number;
 };
 

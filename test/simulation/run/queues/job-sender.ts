@@ -52,12 +52,13 @@ export async function sendJobs(life: ClientLife, { plan, random, recorder, obser
   };
 
   while (life.isOn()) {
-    const partition = random.below(plan.topic.partitions);
+    const step = Math.round(observer.time.nowMs() / plan.pauseMs);
+    const partition = plan.isInStep ? step % plan.topic.partitions : random.below(plan.topic.partitions);
     for (let left = plan.jobsPerCall; left > 0; left--) {
       const sent: Promise<void> = send(partition).finally(() => openSends.delete(sent));
       openSends.add(sent);
     }
-    await life.pause(random.between(0, 2 * plan.pauseMs));
+    await life.pause(plan.isInStep ? (step + 1) * plan.pauseMs - observer.time.nowMs() : random.between(0, 2 * plan.pauseMs));
     if (openSends.size >= OPEN_SENDS_MAX) await Promise.race(openSends);
   }
   await Promise.all(openSends);

@@ -23,6 +23,8 @@ export interface SenderPlan {
   readonly delayOnceIn: number;
   readonly expiryOnceIn: number;
   readonly jobIdOnceIn: number;
+  /** Whether all senders of the topic call at the same times, for the same partition. The leader then merges their batches. */
+  readonly isInStep?: boolean;
 }
 
 export interface QueueGroupPlan {
@@ -84,7 +86,10 @@ export function withQueues(plan: Plan, random: RandomStream): Plan {
   const groups = queues.groups.map((group) =>
     random.oneIn(3) ? { ...group, settings: { ...group.settings, filter: filterFrom(random.below(LOTS)) } } : group,
   );
-  return { ...plan, topics, faultSeconds, producers: [], readers, groups: [], queues: { ...queues, groups } };
+  const inStep = (topic: TopicPlan): SenderPlan[] =>
+    Array.from({ length: 5 }, () => ({ ...drawSender(random, topic), pauseMs: 600, jobsPerCall: 1 + random.below(2), isInStep: true }));
+  const senders = random.oneIn(3) ? topics.flatMap(inStep) : queues.senders;
+  return { ...plan, topics, faultSeconds, producers: [], readers, groups: [], queues: { ...queues, groups, senders } };
 }
 
 /** Draws a frequency, or 0 in half of all cases. */
