@@ -39,7 +39,7 @@ import { TrafficCounters } from "./partition/partition-traffic.js";
 import { PartitionWatch } from "./partition/partition-watch.js";
 import { ServedPartitions } from "./partition/served-partitions.js";
 import { RefusedBatches } from "./producers/refused-batches.js";
-import { LocalQueues } from "./queues/local-queues.js";
+import { LocalQueues, type LocalQueuesOptions } from "./queues/local-queues.js";
 import type { QueueOptions } from "./queues/queue-services.js";
 import { Cursor } from "./read/cursor.js";
 import { type FetchOptions, fetch } from "./read/fetch.js";
@@ -116,6 +116,11 @@ export class LocalDataPlane implements DataPlane {
     this.#list = { ...this.#confirm, times: new RecordTimes(options.records, clock) };
     const logger = options.logger.child({ part: "queues" });
     const chunks = new ChunkCache(options.records);
+    const mergers = new BatchMergers(options.records, clock, this.#deadlines);
+    const ownRecords: Pick<LocalQueuesOptions, "checkRoom" | "proposeWaiting"> = {
+      checkRoom: (at, bytes, replica) => checkRoom(this.#produce, at, bytes, replica),
+      proposeWaiting: (replica) => void mergers.of(replica).flush(),
+    };
     this.queues = new LocalQueues({
       ...options,
       chunks,
@@ -123,18 +128,13 @@ export class LocalDataPlane implements DataPlane {
       partitions: this.partitions,
       deadlines: this.#deadlines,
       traffic: this.traffic,
-      checkRoom: (at, bytes, replica) => checkRoom(this.#produce, at, bytes, replica),
+      ...ownRecords,
     });
     const shared = { ...this.#confirm, watch: this.#watch, clock, pace: this.pace, leaderships: this.leaderships, traffic: this.traffic };
     this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups });
     this.transactions = new LocalTransactions({ ...options, ...this.#confirm, groupOffsets: this.#groupOffsets, queues: this.queues });
     this.kafkaGroups = new LocalKafkaGroups({ ...options, ...this.#confirm, settings: options.kafkaGroupSettings ?? defaultKafkaGroupSettings });
-    const modules = {
-      queues: this.queues,
-      transactions: this.transactions,
-      refusedBatches: new RefusedBatches(clock),
-      mergers: new BatchMergers(options.records, clock, this.#deadlines),
-    };
+    const modules = { queues: this.queues, transactions: this.transactions, refusedBatches: new RefusedBatches(clock), mergers };
     const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
     const onCommitted = (bytes: number, tookMs: number): void => {
@@ -148,7 +148,7 @@ export class LocalDataPlane implements DataPlane {
     this.#fetch = { ...shared, ...caches, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
     this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
     this.#writeCopy = { ...this.#produce, view, queues: this.queues };
-    this.halfMessages = new LocalHalfMessages({ ...options, ...shared, checkRoom: (at, bytes, replica) => checkRoom(this.#produce, at, bytes, replica) });
+    this.halfMessages = new LocalHalfMessages({ ...options, ...shared, ...ownRecords });
     this.backup = new LocalBackup({ ...this.#fetch, records: options.records, view, groups, queues: this.queues, halfMessages: this.halfMessages });
     const uncounted = { ...this.#fetch, reads: new ReadMetrics({ ...options, metrics: noOpMetrics }) };
     this.#appendTimes = new AppendTimes(this.#produce, {
@@ -162,7 +162,7 @@ export class LocalDataPlane implements DataPlane {
       clock,
       time: options.time,
       cursor: (at, position) => new Cursor({ ...uncounted, traffic: new TrafficCounters() }, at, position),
-      checkRoom: (at, bytes, replica) => checkRoom(this.#produce, at, bytes, replica),
+      checkRoom: ownRecords.checkRoom,
       cutLog: (at) => this.completeSegment(at),
     };
   }

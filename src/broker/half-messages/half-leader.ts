@@ -21,6 +21,8 @@ export interface HalfServices extends ConfirmOptions {
   readonly traffic: TrafficCounters;
   /** @throws QuireError DISK_FULL */
   readonly checkRoom: (at: TopicPartition, bytes: number, replica: Replica) => void;
+  /** Proposes the batches that wait for a round. A record with a later append time must not overtake them. */
+  readonly proposeWaiting: (replica: Replica) => void;
 }
 
 /** What the leaders of one broker share. */
@@ -188,6 +190,7 @@ export class HalfLeader {
   async #append({ transactionId, record }: HalfMessage, nowMs: number): Promise<void> {
     const body = Buffer.from(record, "base64");
     this.#services.checkRoom(this.at, body.length, this.replica);
+    this.#services.proposeWaiting(this.replica);
     const batch = plainHeader(body, { recordCount: 1, baseTimestampMs: nowMs, maxTimestampMs: nowMs });
     await this.#propose({ kind: EntryKind.records, batch, recordIndex: encodeHalfIndex(transactionId), body });
     this.#services.traffic.written(this.replica.replicaSetId, 1, body.length);

@@ -42,6 +42,7 @@ export interface LocalQueuesOptions extends QueueOptions {
   readonly deadlines: Deadlines;
   readonly traffic: TrafficCounters;
   readonly checkRoom: QueueServices["checkRoom"];
+  readonly proposeWaiting: QueueServices["proposeWaiting"];
 }
 
 const FLOWS_CONFIRM_MS = 2_000;

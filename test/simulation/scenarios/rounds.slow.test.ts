@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../../src/base/limits.js";
+import { Rounds } from "../../../src/broker/merge/rounds.js";
 import { PeerLink } from "../../../src/links/peer-link.js";
 import { offerKafkaBatch } from "../../../src/protocols/kafka/records/offer-kafka-batch.js";
 import { Journal } from "../../../src/storage/journal/journal.js";
@@ -50,4 +51,17 @@ test("a round of many producers takes one entry for each partition, one message 
     },
     { partitions: 9 },
     { journalBytesMax: limits.journalAppendBytes },
+  ));
+
+test("the record of a schedule does not overtake waiting batches with earlier append times", (t) =>
+  Scenario.run(
+    async (scenario, { topic }) => {
+      await topic.send(0);
+      t.mock.method(Rounds.prototype, "join", () => {});
+      const waiting = topic.send(1);
+      await scenario.sleep(100);
+      await topic.schedule("tick", 2, { everyMs: SECOND_MS });
+      assert.equal((await waiting).offset, 1);
+    },
+    { settings: { timestampType: "append" } },
   ));

@@ -166,7 +166,8 @@ export class ScheduleRunner {
       this.#wait(PAUSE_MS_MAX);
       return;
     }
-    const timestampMs = usesAppendTime(services.view.topic(topic)?.settings) ? Math.floor(services.nowMs()) : timeMs;
+    services.proposeWaiting(replica);
+    const timestampMs = usesAppendTime(services.view.topic(topic)?.settings) ? Math.floor(services.time.now().latestMs) : timeMs;
     const batch = plainHeader(body, { recordCount: 1, baseTimestampMs: timestampMs, maxTimestampMs: timestampMs });
     const job = { position: 0, options: { ...NO_JOB_OPTIONS, priority, tenant } };
     const { recordIndex } = this.#intake.index({ ...batch, body }, [job], { scheduleId: id, timeMs: throughMs });
