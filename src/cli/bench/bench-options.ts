@@ -41,7 +41,7 @@ const producing = {
   compression: {
     ...compressionOption,
     describe:
-      "Compression of batches. For JSON in bulk, none costs clients least; gzip and zstd store a fifth, lz4 a third, and all three save brokers CPU time",
+      "Compression of batches. For JSON in bulk, choose zstd: it stores a fifth, and on Node 24 needs no more CPU time in total. On Node 20, none is fastest",
   },
   producers: countWithDefault(1, "Number of clients that produce"),
   processes: countWithDefault(1, "Number of processes that run these clients"),
