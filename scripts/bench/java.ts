@@ -13,5 +13,9 @@ export function missingJava(): string | undefined {
 /** Like `lineAsker`, with a sync after each answer. Writes that are left in the page cache would slow down the next side. */
 export function askerOf<Answer>(java: Program, name: string): (command: string) => Promise<Answer> {
   const ask = lineAsker<Answer>(java, name);
-  return (command) => ask(command).finally(() => runProgram("sync", []));
+  return async (command) => {
+    const answer = await ask(command);
+    await runProgram("sync", []);
+    return answer;
+  };
 }
