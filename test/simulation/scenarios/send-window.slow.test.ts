@@ -8,6 +8,8 @@ import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 const VALUE = "v".repeat(KIB);
 /** The rate of the link to each broker. A full send buffer takes more than a second to pass the three links. */
 const BYTES_PER_MS = 250;
+/** The window begins with a full send buffer. Where that takes two seconds to drain, the first probe may need this long to find the window's size. */
+const SETTLING_MS = 14 * SECOND_MS;
 
 async function* asynchronous(values: Iterable<string>): AsyncGenerator<string> {
   yield* values;
@@ -43,13 +45,13 @@ class Flood {
     return this.#takenMs.length - this.acknowledged;
   }
 
-  /** Sends for 8 s. Returns the records per second until the last acknowledgement, and the median delay of the last 2 s. */
-  async measure(iterable: "synchronous" | "asynchronous" = "synchronous"): Promise<{ rate: number; medianMs: number }> {
+  /** Sends for `beforeMs` and 2 s more. Returns the records per second until the last acknowledgement, and the median delay of the last 2 s. */
+  async measure(iterable: "synchronous" | "asynchronous" = "synchronous", beforeMs = 6 * SECOND_MS): Promise<{ rate: number; medianMs: number }> {
     let isStopped = false;
     const startMs = this.#scenario.nowMs;
     const values = this.values(() => isStopped);
     const sending = this.send(iterable === "synchronous" ? values : asynchronous(values));
-    await this.#scenario.sleep(6 * SECOND_MS);
+    await this.#scenario.sleep(beforeMs);
     this.#delaysMs = [];
     await this.#scenario.sleep(2 * SECOND_MS);
     const delaysMs = this.#delaysMs.toSorted((a, b) => a - b);
@@ -83,7 +85,7 @@ for (const [roundTripMs, medianMsMax, iterable] of [
   test(`sendAll keeps its throughput and loses the queue at a round trip of ${roundTripMs} ms (${iterable} values)`, () =>
     Scenario.run(async (scenario) => {
       const without = await (await Flood.connect(scenario, { sendDelayTargetMs: 0 }, roundTripMs)).measure();
-      const paced = await (await Flood.connect(scenario, {}, roundTripMs)).measure(iterable);
+      const paced = await (await Flood.connect(scenario, {}, roundTripMs)).measure(iterable, roundTripMs > 0 ? SETTLING_MS : undefined);
       // So short a run pays for the first probes, and a small window leaves one of the three links idle at times.
       assert.ok(without.medianMs > SECOND_MS && paced.medianMs <= medianMsMax && paced.rate >= 0.8 * without.rate, JSON.stringify({ without, paced }));
     }, SIX));
@@ -137,7 +139,7 @@ for (const [partitions, rateMin] of [
         const flood = await Flood.connect(scenario);
         let isStopped = false;
         const sending = flood.send(flood.values(() => isStopped));
-        await scenario.sleep(4 * SECOND_MS);
+        await scenario.sleep(SETTLING_MS);
         const link = scenario.network.link("client-2", scenario.leader?.process?.machine.name ?? "");
         link.bytesPerMs = 12;
         await scenario.sleep(4 * SECOND_MS);
