@@ -82,7 +82,7 @@ test("records can be appended through one follower and fetched through another, 
   assert.equal(crc32(fetched.batches[0].records), fetched.batches[0].crc32);
 });
 
-test("a produce stream answers each batch, also compressed ones, and a fetch returns the same bytes", async () => {
+test("a produce stream answers each batch, also compressed ones, and a fetch returns the same bytes unless they are merged", async () => {
   const leader = await createUnmovingTopic("produced");
   const stream = at(leader).open("quire.v1.ProduceService.Produce");
   const body = encode("quire.v1.Records", { records: [record("a"), record("b")] });
@@ -92,7 +92,8 @@ test("a produce stream answers each batch, also compressed ones, and a fetch ret
   stream.send({
     batches: [
       batch(7, plain),
-      batch(8, { ...plain, records: packed, compression: "COMPRESSION_GZIP", uncompressed_bytes: body.length, crc32: crc32(packed) }),
+      // Its priority keeps this batch apart from the first.
+      batch(8, { ...plain, priority: 1, records: packed, compression: "COMPRESSION_GZIP", uncompressed_bytes: body.length, crc32: crc32(packed) }),
       batch(9, { ...plain, crc32: crc32(body) ^ 1 }),
     ],
   });
@@ -166,8 +167,12 @@ test("a produce stream to a follower answers with the address of the leader", as
   const [leader = 0] = await createTopic("elsewhere");
   const stream = at(followerOf(leader)).open("quire.v1.ProduceService.Produce");
   const records = encode("quire.v1.Records", { records: [record("a")] });
-  stream.send({ batches: [{ correlation_id: 1, topic: "elsewhere", partition: 0, batch: { record_count: 1, records } }] });
-  const [result] = (await stream.next()).results;
+  let result: Message;
+  await until(async () => {
+    stream.send({ batches: [{ correlation_id: 1, topic: "elsewhere", partition: 0, batch: { record_count: 1, records } }] });
+    [result] = (await stream.next()).results;
+    return !["TOPIC_NOT_FOUND", "LEADER_UNKNOWN", "NOT_READY"].includes(detailsOf(result.error).ErrorInfo.reason);
+  }, "the follower knows the new topic and its leader");
   stream.cancel();
   const { code, ErrorInfo } = detailsOf(result.error);
   assert.deepEqual([code, ErrorInfo.reason], [grpc.status.FAILED_PRECONDITION, "NOT_LEADER"]);
