@@ -168,11 +168,11 @@ test("a produce stream to a follower answers with the address of the leader", as
   const stream = at(followerOf(leader)).open("quire.v1.ProduceService.Produce");
   const records = encode("quire.v1.Records", { records: [record("a")] });
   let result: Message;
-  await until(async () => {
+  await until("the follower knows the new topic and its leader", async () => {
     stream.send({ batches: [{ correlation_id: 1, topic: "elsewhere", partition: 0, batch: { record_count: 1, records } }] });
     [result] = (await stream.next()).results;
     return !["TOPIC_NOT_FOUND", "LEADER_UNKNOWN", "NOT_READY"].includes(detailsOf(result.error).ErrorInfo.reason);
-  }, "the follower knows the new topic and its leader");
+  });
   stream.cancel();
   const { code, ErrorInfo } = detailsOf(result.error);
   assert.deepEqual([code, ErrorInfo.reason], [grpc.status.FAILED_PRECONDITION, "NOT_LEADER"]);
