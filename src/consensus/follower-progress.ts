@@ -28,6 +28,8 @@ export class FollowerProgress {
   silentTicks = 0;
   /** The link to the member's broker is down. Only heartbeats are sent. */
   isDown = false;
+  /** Whether the member has replied in this term, and since its link was last down. */
+  hasReplied = false;
   /** The member's last reply confirmed no round, which is the sign of a replica in doubt. Only a hint for the choice of a successor. */
   isInDoubt = false;
   /** The value of `next` when the core last requested entries or a snapshot for this member. Undefined after the runner has reported the result. */
@@ -104,6 +106,11 @@ export class FollowerProgress {
 
   onProbeSent(): void {
     this.#waitTicks = this.#lossTicks;
+  }
+
+  /** Stops waiting for the reply to a probe. */
+  onProbeLost(): void {
+    if (this.flow === "probe") this.#waitTicks = 0;
   }
 
   /** Waits for a heartbeat interval before the next attempt, because the runner could send nothing. */

@@ -70,8 +70,12 @@ export function onAppendReply<P>(state: State<P>, from: Member, reply: AppendRep
 }
 
 export function onHeartbeatReply<P>(state: State<P>, from: Member, { round }: HeartbeatReply): void {
+  const isFirstReply = state.leadership?.progress.get(from.replicaId)?.hasReplied === false;
   const member = onMemberContact(state, from, round);
-  if (member !== undefined) replicateTo(state, member);
+  if (member === undefined) return;
+  // A broker drops the messages for a replica that is not open yet. Later replies prove no loss: they also overtake a slow sync.
+  if (isFirstReply) member.onProbeLost();
+  replicateTo(state, member);
 }
 
 /**
@@ -84,6 +88,7 @@ function onMemberContact<P>(state: State<P>, from: Member, round: number): Follo
   const member = leadership?.progress.get(from.replicaId);
   if (leadership === undefined || member === undefined) return undefined;
   member.silentTicks = 0;
+  member.hasReplied = true;
   member.isDown = false;
   member.isInDoubt = round === 0;
   if (member.isInDoubt && leadership.transfer?.to === from.replicaId) giveUpTransfer(state, leadership);
@@ -137,6 +142,7 @@ export function onMemberDown<P>(state: State<P>, leadership: Leadership, member:
   wakeUp(state, leadership);
   member.forgetMatch();
   member.isDown = true;
+  member.hasReplied = false;
   if (leadership.transfer?.to === member.member.replicaId) giveUpTransfer(state, leadership);
 }
 

@@ -156,3 +156,26 @@ test("a follower that lost acknowledged entries gets them again, even if its lin
     > n3 reject 4, try 2/1
     > n3 append 3/1 "b"
     > n3 reply 4`));
+
+test("a follower whose replica opens after the election gets the log with the next heartbeat, and can take over", () =>
+  scenario(`
+    nodes 3
+    cut 3                       # its broker drops the messages for a replica that is not open yet
+    elect 1
+    heal
+    transfer 1 3
+    tick 1 1
+    > n3 append 1/1 no-op
+    > n3 leads term 2`));
+
+test("a follower whose replica opens after its broker has reconnected gets the log with the next heartbeat", () =>
+  scenario(`
+    nodes 3
+    elect 1
+    crash 3
+    down 1 3
+    propose 1 "a"
+    up 1 3
+    restart 3
+    tick 1 1
+    > n3 append 2/1 "a"`));
