@@ -212,10 +212,12 @@ claim("a client that never reads holds up nobody, and only a part of what it ask
 // All drivers share this claim, because a stop waits for clients that do not answer. It is the last one, because the broker stays down.
 test("a broker that stops answers or ends all requests, keeps what it has confirmed, and does not wait for a client that never reads", async () => {
   const through = 3;
-  const begun = await Promise.all(drivers.map(async (driver) => ({ driver, ...(await beginRequests(await Scene.create(cluster, driver, { through }))) })));
-  const writes = begun.map(({ keepWriting }) => keepWriting());
-  const startMs = performance.now();
+  const scenes = await Promise.all(drivers.map(async (driver) => ({ driver, scene: await Scene.create(cluster, driver, { through }) })));
+  const beginnings = scenes.map(async ({ driver, scene }) => ({ driver, ...(await beginRequests(scene)) }));
   try {
+    const begun = await Promise.all(beginnings);
+    const writes = begun.map(({ keepWriting }) => keepWriting());
+    const startMs = performance.now();
     await cluster.brokers.broker(through).stop();
     const stopMs = Math.round(performance.now() - startMs);
     assert.ok(stopMs < STOP_MS_MAX, `the stop took ${stopMs} ms`);
@@ -226,7 +228,9 @@ test("a broker that stops answers or ends all requests, keeps what it has confir
       assert.deepEqual((await scene.stored()).slice(1, 1 + confirmed.length), confirmed, driver.name);
     }
   } finally {
-    for (const { scene } of begun) await scene[Symbol.asyncDispose]();
+    // After a failure, an open proxy would keep the process alive.
+    await Promise.allSettled(beginnings);
+    await Promise.all(scenes.map(({ scene }) => scene[Symbol.asyncDispose]()));
   }
 });
 
