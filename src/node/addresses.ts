@@ -1,4 +1,5 @@
 /** The addresses on which a broker listens, and those at which clients and other brokers reach it. */
+
 import { createServer, isIP } from "node:net";
 import { hostOf, isWildcard, portOf } from "../base/address.js";
 import type { AddressByProtocol } from "../base/cluster/listener-addresses.js";
@@ -9,6 +10,7 @@ import type { BrokerInfo } from "../cluster/view.js";
 import { AMQP_MANAGEMENT, type ConfiguredListener, listenersOn, type ProtocolName } from "../config/listeners.js";
 import type { Config } from "../config/settings.js";
 import type { BrokerPorts } from "./broker-ports.js";
+import type { HeldPorts } from "./held-ports.js";
 
 export interface ListenerAddresses {
   readonly name: ProtocolName;
@@ -28,12 +30,12 @@ export interface Addresses {
 }
 
 /** @throws QuireError INVALID_SETTING if an address is not available */
-export async function resolveAddresses(config: Config, freeAddress: BrokerPorts["freeAddress"]): Promise<Addresses> {
-  const listen = await freeAddress("listen", config.listen);
-  const peerListen = await freeAddress("peerListen", config.peerListen);
+export async function resolveAddresses(config: Config, freeAddress: BrokerPorts["freeAddress"], held?: HeldPorts): Promise<Addresses> {
+  const listen = await freeAddress("listen", config.listen, held);
+  const peerListen = await freeAddress("peerListen", config.peerListen, held);
   const listeners: ListenerAddresses[] = [];
   for (const { name, listen: wanted, advertise } of listenersOn(config)) {
-    const free = await freeAddress(`${name}.listen`, wanted);
+    const free = await freeAddress(`${name}.listen`, wanted, held);
     listeners.push({ name, listen: free, advertise: advertisedAddress(config, { listen: free, advertise }) });
   }
   if (config.amqp.managementListen !== "off") await freeAddress(AMQP_MANAGEMENT.setting, config.amqp.managementListen);
@@ -71,23 +73,30 @@ export const brokerInfoOf = (config: Config, incarnation: string, { advertise, p
 /**
  * Returns the address if its port is free, with a free port in place of port 0. A starting broker checks its ports before it writes to its disk or contacts
  * other brokers, because a broker that cannot listen must not create or join a cluster.
+ *
+ * @param held keeps the port that was chosen in place of port 0
  */
-export async function freeAddress(setting: string, address: string): Promise<string> {
+export async function freeAddress(setting: string, address: string, held?: HeldPorts): Promise<string> {
   const colon = address.lastIndexOf(":");
   const host = address.slice(0, colon).replace(/^\[|\]$/g, "");
-  const port = await new Promise<number>((resolve, reject) => {
-    const server = createServer();
+  const wanted = Number(address.slice(colon + 1));
+  const withPort = (port: number): string => `${address.slice(0, colon)}:${port}`;
+  return await new Promise<string>((resolve, reject) => {
+    const server = createServer((socket) => socket.destroy());
     server.once("error", (cause: NodeJS.ErrnoException) => {
       // A host name can have several addresses, of which only some belong to this machine. The server later listens on those.
-      if (cause.code === "EADDRNOTAVAIL" && isIP(host) === 0) resolve(Number(address.slice(colon + 1)));
+      if (cause.code === "EADDRNOTAVAIL" && isIP(host) === 0) resolve(withPort(wanted));
       else reject(cannotListen(setting, address, cause));
     });
-    server.listen(Number(address.slice(colon + 1)), host, () => {
+    server.listen(wanted, host, () => {
       const bound = server.address();
-      server.close(() => resolve(typeof bound === "object" && bound !== null ? bound.port : 0));
+      const free = withPort(typeof bound === "object" && bound !== null ? bound.port : 0);
+      if (wanted === 0 && held !== undefined) {
+        held.hold(free, server);
+        resolve(free);
+      } else server.close(() => resolve(free));
     });
   });
-  return `${address.slice(0, colon)}:${port}`;
 }
 
 const NO_ADDRESS = "correct the host name, or wait until DNS resolves it; 0.0.0.0 means all addresses of this machine";

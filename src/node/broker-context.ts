@@ -9,6 +9,7 @@ import type { ListenerAddresses } from "./addresses.js";
 import type { BrokerPorts } from "./broker-ports.js";
 import type { BrokerTransport } from "./broker-transport.js";
 import type { Disk } from "./disk.js";
+import type { HeldPorts } from "./held-ports.js";
 import type { SharedDurations } from "./record-durations.js";
 
 /** The objects that all parts of a `BrokerNode` can use. */
@@ -22,6 +23,7 @@ export interface BrokerContext {
   readonly httpAddress: string;
   /** The listeners that are on. */
   readonly listeners: readonly ListenerAddresses[];
+  readonly heldPorts: HeldPorts;
   readonly disk: Disk;
   /** Use it in place of `ports.dial` and `ports.createServer`. Its `certificateExpiries` says when the loaded certificates expire. */
   readonly transport: BrokerTransport;

@@ -12,6 +12,7 @@ import { dial } from "../wire/channel/grpc-channel.js";
 import { createServer } from "../wire/server/grpc-server.js";
 import type { CreateServer, Dial } from "../wire/transport.js";
 import { freeAddress } from "./addresses.js";
+import type { HeldPorts } from "./held-ports.js";
 import { openTierStore, type TierStoreUser } from "./open-tier-store.js";
 
 /** The ports through which a broker uses time, randomness, files and the network. The simulation replaces all of them. */
@@ -26,7 +27,7 @@ export interface BrokerPorts {
   readonly createServer: CreateServer;
   readonly listenSockets: ListenSockets;
   /** Returns the address if its port is free, with a free port in place of port 0. @throws QuireError INVALID_SETTING that names `setting` */
-  readonly freeAddress: (setting: string, address: string) => Promise<string>;
+  readonly freeAddress: (setting: string, address: string, held?: HeldPorts) => Promise<string>;
   /** The id of this process. If another process tries to use the same data folder, its error message names this id. */
   readonly pid: number;
   /** Absent in the simulation. A broker without this port takes no regular measurements. */

@@ -19,6 +19,7 @@ import { openDisk } from "./disk.js";
 import { explainDiskFailure } from "./disk-failure.js";
 import { endAll } from "./end-all.js";
 import { foundingObstacle } from "./founding-obstacle.js";
+import { HeldPorts } from "./held-ports.js";
 import { openAudit } from "./open-audit.js";
 import { refusePendingRecovery } from "./pending-recovery.js";
 import { recordDurations } from "./record-durations.js";
@@ -67,7 +68,8 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
   const { logger = silentLogger, httpAddress = "", ports = systemPorts, signal = new AbortController().signal } = options;
   const { clock, random } = ports;
   const { metrics, ...durations } = recordDurations(options.metrics ?? noOpMetrics, clock);
-  const undo: (() => Promise<void>)[] = [];
+  const heldPorts = new HeldPorts();
+  const undo: (() => Promise<void>)[] = [async () => heldPorts.releaseAll()];
   let stopping: Promise<void> | undefined;
   const stop = (): Promise<void> => {
     stopping ??= endAll(undo.reverse());
@@ -81,7 +83,7 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     const transport = await openBrokerTransport({ config, ports, logger, metrics });
     undo.push(async () => transport.close());
     reportExposure(config, { logger, metrics });
-    const addresses = await resolveAddresses(config, ports.freeAddress);
+    const addresses = await resolveAddresses(config, ports.freeAddress, heldPorts);
     const { audit, close: closeAudit } = await openAudit(config, clock, logger);
     undo.push(closeAudit);
     const disk = await openDisk({ config, ports, logger, metrics });
@@ -108,11 +110,12 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     const callers = new Callers({ nodeId: self.nodeId, onCall: (from) => formation.onCall(from), clock, handshakeMs: peerTimingOf(config.timing).handshakeMs });
     const handlers = { formation, peers: formationPeers, ...(listenMs > 0 && { callers }), ...partsForPeers(() => node) };
     const peerServer = new PeerServer(handlers, transport.createPeerServer, clock);
+    heldPorts.release(addresses.peerListen);
     await peerServer.start(addresses.peerListen);
     undo.push(() => peerServer.stop(PEER_GRACE_MS));
     const membership = await formation.form(signal);
     await disk.folder.joinCluster(membership.founding.clusterId);
-    const shared = { disk, transport, peerClient, formationPeers, ports, logger, metrics, durations, audit };
+    const shared = { disk, transport, peerClient, formationPeers, ports, heldPorts, logger, metrics, durations, audit };
     const context = { ...shared, config, membership, self, listen: addresses.listen, httpAddress, listeners: addresses.listeners, fatal: fail };
     const created = new BrokerNode(context, options.observer);
     node = created;

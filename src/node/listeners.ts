@@ -54,7 +54,9 @@ export class Listeners {
       const row = listeners.find((each) => each.name === name);
       assert(row !== undefined, "a listener has a row in the table");
       const parts = { port: { ...row, ...addresses }, routing, logger: logger.child({ part: name }), metrics, sockets, openSession };
-      await this.#start(name, await creators[name](parts, context, broker));
+      const listener = await creators[name](parts, context, broker);
+      context.heldPorts.release(addresses.listen);
+      await this.#start(name, listener);
     }
     if (context.config.amqp.managementListen !== "off") await this.#start(AMQP_MANAGEMENT.name, await createAmqpManagement(sockets, context, broker));
   }
