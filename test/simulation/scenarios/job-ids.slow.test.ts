@@ -233,3 +233,28 @@ test("the retries of a job hold under a new leader and after its dead letter is 
       await queue.retryDead("all");
     }
   }));
+
+test("a job of an open transaction that aborts is neither cancelled nor rescheduled", () =>
+  Scenario.run(async (scenario, { topic, queue }) => {
+    await queue.create({ keepFinished: { ms: DAY_MS } });
+    await topic.send(0, { jobId: "other" });
+    await leaveOpen(scenario, (tx, other) => tx.send(other.topic, 1, { jobId: "a" }));
+    await topic.send(2);
+    const answers = Promise.all(["a", { partition: 0, offset: 1 }].flatMap((job) => [queue.cancel(job), queue.reschedule(job, { delayMs: DAY_MS })]));
+    assert.equal(await queue.cancel("other"), "waiting");
+    assert.deepEqual(await answers, [undefined, false, undefined, false]);
+    assert.deepEqual([await runAll(scenario, topic), (await queue.describe()).totals.cancelled, await queue.job("a")], [[2], 1, undefined]);
+  }));
+
+test("an id leads to the job of a transaction as soon as its commit is confirmed", () =>
+  Scenario.run(async (scenario, { quire, topic, queue }) => {
+    await queue.create();
+    for (const value of numbers(12)) {
+      const options = { jobId: `${value}`, replace: true, delayMs: DAY_MS };
+      if (value % 4 < 2) await topic.send(-1, options);
+      await quire.transaction((tx) => tx.send(topic, value, options));
+      if (value % 2 === 0) assert.equal(await queue.cancel(options.jobId), "waiting");
+      else assert.equal(await queue.reschedule(options.jobId, { delayMs: 0 }), true);
+    }
+    assert.deepEqual(await runAll(scenario, topic), [1, 3, 5, 7, 9, 11]);
+  }));

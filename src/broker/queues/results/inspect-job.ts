@@ -1,7 +1,7 @@
 /** Describes single jobs in any state. */
 import { QuireError } from "../../../base/errors.js";
 import type { Dispatcher } from "../dispatch/dispatcher.js";
-import { uncommittedOwner } from "../ids/current-job.js";
+import { checkDecided } from "../ids/current-job.js";
 import { describeJob, PREVIEW_BYTES } from "../list-jobs.js";
 import type { JobDetails, JobName, JobState, ListedJob, PartitionRequest } from "../queues-port.js";
 import { isOnlyRescheduled } from "../state/tried-jobs.js";
@@ -11,9 +11,7 @@ import { confirmLeader, findJob, keptJob } from "./find-jobs.js";
 export async function inspectJob(dispatcher: Dispatcher, name: JobName): Promise<JobDetails | null> {
   await confirmLeader(dispatcher);
   const found = findJob(dispatcher, name);
-  if (found !== null && uncommittedOwner(dispatcher.partition, found.offset) !== undefined) {
-    throw new QuireError("NOT_READY", `the job at offset ${found.offset} is part of an open transaction; try again when that has ended`, { retryAfterMs: 20 });
-  }
+  if (found !== null) checkDecided(dispatcher.partition, found.offset);
   // A worker may run the job while its grant lingers. The forwarder asks again.
   if (found !== null && dispatcher.leases.granting.has(found.offset)) {
     dispatcher.partition.writer.hurry();
