@@ -91,6 +91,9 @@ export const APPEND_TIME_LEVEL = 9;
 /** A topic keeps the configurations that Kafka clients have set. Brokers of lower levels would replace all of them with each change. */
 export const KAFKA_CONFIGS_LEVEL = 9;
 
+/** Changes of single limits of a quota, and changes of a topic that require its version. Brokers of lower levels would overwrite simultaneous changes. */
+export const ATOMIC_EDITS_LEVEL = 9;
+
 /** Virtual hosts, exchanges and queues of AMQP in the metadata, the rules of their queue groups, and the messages between brokers about temporary queues. */
 export const AMQP_LEVEL = 9;
 

@@ -117,6 +117,8 @@ export interface ChangeRules {
 export interface SetQuota {
   readonly kind: "set-quota";
   readonly quota: Quota;
+  /** From feature level 9 on: if the quota exists, only these limits change. */
+  readonly ifPresent?: Partial<Omit<Quota, "user" | "clientId">>;
 }
 
 /** From feature level 5 on. The only secret in any command is that of an access key. */

@@ -249,6 +249,8 @@ export interface TopicRequest {
   readonly validateOnly?: boolean;
 }
 export interface TopicChange {
+  /** From feature level 9 on: the change is refused with CONFLICT unless the topic has this version. */
+  readonly ifVersion?: number;
   readonly partitions?: number;
   /** The brokers of each new partition's replicas, the preferred leader first, if the caller chooses them. */
   readonly placements?: readonly (readonly NodeId[])[];

@@ -68,7 +68,12 @@ export async function updateTopic(routing: Routing, name: string, change: TopicC
     to: "controller",
     writes: true,
     local: async () => describeTopic(view, await admin.updateTopic(name, change)),
-    remote: (broker) => ((change.placements ?? change.targets) === undefined ? broker.updateTopic(name, change) : refuseToForward("chosen brokers")),
+    remote: (broker) => {
+      if ((change.placements ?? change.targets) !== undefined) return refuseToForward("chosen brokers");
+      if (change.ifVersion === undefined) return broker.updateTopic(name, change);
+      // UpdateTopic has no field for the condition.
+      return broker.askController({ kind: "edit-topic", name, change }) as Promise<TopicDescription>;
+    },
   });
   if (context.forwarded) return updated;
   const [shown] = await Promise.all([

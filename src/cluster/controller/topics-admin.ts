@@ -63,6 +63,7 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
     name,
     topicId: topic.topicId,
     partitionsBefore: topic.partitions,
+    ...(change.ifVersion !== undefined && { ifVersion: change.ifVersion }),
     added: partitions === topic.partitions ? [] : placePartitions(options, partitions - topic.partitions, replicas, change.placements),
     ...(isResized && { resize: { replicas, targets: resizedPlacements(options, topic, replicas, change.targets) } }),
     ...(writeQuorum !== undefined && { writeQuorum }),

@@ -51,8 +51,9 @@ export class Access implements MetadataSection {
       this.#store(withToken(this.users.find(command.user), command, nowMs)),
     "delete-token": ({ user, id }: DeleteToken): Applied<AccessChange> => this.#store(withoutToken(this.users.find(user), id)),
     "change-rules": (command: ChangeRules): Applied<AccessChange> => this.#changed(this.rules.change(command)),
-    "set-quota": ({ quota }: SetQuota): Applied<AccessChange> => {
-      this.quotas.set(quota);
+    "set-quota": ({ quota, ifPresent }: SetQuota): Applied<AccessChange> => {
+      const present = this.quotas.get(quota);
+      this.quotas.set(present !== undefined && ifPresent !== undefined ? { ...present, ...ifPresent } : quota);
       return this.#changed({});
     },
   };

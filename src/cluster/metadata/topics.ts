@@ -37,6 +37,8 @@ interface UpdateTopic {
   readonly topicId: string;
   /** The number of partitions that the topic had when `added` was chosen. If the number has changed, a command that adds partitions is refused. */
   readonly partitionsBefore: number;
+  /** See `TopicChange.ifVersion`. */
+  readonly ifVersion?: number;
   /** The brokers of each new partition's replicas, starting with the preferred leader. */
   readonly added: readonly (readonly NodeId[])[];
   /** Another number of replicas, and the brokers to which each existing partition moves. From feature level 6 on. */
@@ -151,7 +153,8 @@ export class Topics implements MetadataSection {
   #update(command: UpdateTopic, { sections, index }: ApplyContext): Applied<StoredTopic> {
     const topic = this.#get(command.name);
     const { replicas = topic.replicas, targets = [] } = command.resize ?? {};
-    if (topic.topicId !== command.topicId || (command.added.length + targets.length > 0 && topic.partitions !== command.partitionsBefore)) {
+    const isOutdated = command.ifVersion !== undefined && command.ifVersion !== topic.version;
+    if (isOutdated || topic.topicId !== command.topicId || (command.added.length + targets.length > 0 && topic.partitions !== command.partitionsBefore)) {
       throw new QuireError("CONFLICT", `topic ${command.name} was changed at the same time; read its current state, then try again`, { retryAfterMs: 100 });
     }
     const quorums = { writeQuorum: command.writeQuorum ?? topic.writeQuorum, readQuorum: command.readQuorum ?? topic.readQuorum };

@@ -5,7 +5,7 @@ import { operationsNotEnabled } from "../../base/refusals.js";
 import type { ClusterView } from "../../cluster/view.js";
 import { changeAsController } from "../amqp/topology/change-as-controller.js";
 import type { Routing } from "../routing.js";
-import { checkReady } from "../topics.js";
+import { checkReady, describeTopic } from "../topics.js";
 import { brokerProgress } from "./broker-progress.js";
 import { type Answers, type ControllerRequest, isRead, type TopicVersion } from "./controller-request.js";
 import { cancelMoves, movePage, startMoves } from "./moves.js";
@@ -97,6 +97,8 @@ export async function answerAsController(routing: Routing, request: ControllerRe
       return await storeOf(routing).takeOver();
     case "attach-topic":
       return await storeOf(routing).attach(request);
+    case "edit-topic":
+      return describeTopic(view, await routing.admin.updateTopic(request.name, request.change));
     case "topic-version":
       if (request.confirmed === true) await routing.queuesAdmin.confirmController();
       return topicVersion(routing, request.name);

@@ -9,7 +9,8 @@ import type { MetadataQuorum } from "../../cluster/controller/quorum-admin.js";
 import type { GroupVersion } from "../../cluster/group-info.js";
 import type { MoveRequest } from "../../cluster/move-info.js";
 import type { MqttCommand } from "../../cluster/mqtt-info.js";
-import type { TopicPartition } from "../../cluster/view.js";
+import type { TopicChange, TopicPartition } from "../../cluster/view.js";
+import type { TopicDescription } from "../topics.js";
 import type { BrokerProgress } from "./broker-progress.js";
 import type { MovePage, MoveSelection } from "./moves.js";
 import type { IssuedIds } from "./shows-ids.js";
@@ -23,7 +24,8 @@ export type ControllerRequest =
   | ({ readonly kind: "cancel-moves" } & MoveSelection)
   | { readonly kind: "throttle-moves"; readonly bytesPerSecond: number }
   | { readonly kind: "group-version"; readonly name: string }
-  /** These nine exist from feature level 9 on. */
+  /** These ten exist from feature level 9 on. */
+  | { readonly kind: "edit-topic"; readonly name: string; readonly change: Pick<TopicChange, "ifVersion" | "writeQuorum" | "settings"> }
   | { readonly kind: "describe-store"; readonly afterTopicId: string }
   | { readonly kind: "take-over-store" }
   | ({ readonly kind: "attach-topic" } & AttachRequest)
@@ -60,6 +62,7 @@ export interface Answers {
   readonly "describe-quorum": MetadataQuorum;
   readonly "describe-store": StoreContents;
   readonly "take-over-store": number;
+  readonly "edit-topic": TopicDescription;
   readonly "attach-topic": AttachResult;
   /** Null if the topic does not exist. */
   readonly "topic-version": TopicVersion | null;

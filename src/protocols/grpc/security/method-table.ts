@@ -316,6 +316,7 @@ const OperationsPeerService = {
 function toOperate(request: ControllerRequest): Permission[] {
   // The asking broker only compares the version with its cluster view. The caller never sees it.
   if (request.kind === "group-version" || request.kind === "topic-version" || request.kind === "issued-ids") return [];
+  if (request.kind === "edit-topic") return [onTopic("alter", request.name)];
   if (request.kind === "check-removal" || request.kind === "describe-store") return [onCluster("alter")];
   return [request.kind === "list-moves" ? toListMoves(request.topic) : onCluster(isRead(request) ? "describe" : "alter")];
 }

@@ -1,5 +1,6 @@
 import type { Quota } from "../../../../base/access/access.js";
 import { isAnyName, isClientId } from "../../../../base/access/access-names.js";
+import { ATOMIC_EDITS_LEVEL } from "../../../../base/feature-level.js";
 import { accessLimits } from "../../../../base/limits.js";
 import { changeAccess, newestAccess } from "../../../../routing/access.js";
 import { audited } from "../../../../routing/audited.js";
@@ -26,9 +27,11 @@ export async function alterQuotas({ routing }: KafkaEdge, request: AlterClientQu
     try {
       await need(call, "alter", "cluster");
       if (isRepeated) refuseRepeated(keyOf(item));
-      const change = { ...holderOf(item), ...ratesOf(item) };
-      const quota = { ...NO_LIMITS, ...(await newestAccess(routing)).quota(change), ...change };
-      if (!request.validateOnly) await audited(call, { quota }, () => changeAccess(routing, { kind: "set-quota", quota }, call));
+      const [holder, rates] = [holderOf(item), ratesOf(item)];
+      const quota = { ...NO_LIMITS, ...(await newestAccess(routing)).quota(holder), ...holder, ...rates };
+      // The metadata merges the limits, because another request may change the quota meanwhile.
+      const change = routing.view.featureLevel >= ATOMIC_EDITS_LEVEL ? { quota: { ...NO_LIMITS, ...holder, ...rates }, ifPresent: rates } : { quota };
+      if (!request.validateOnly) await audited(call, { quota }, () => changeAccess(routing, { kind: "set-quota", ...change }, call));
       return { entity, ...SUCCESS };
     } catch (thrown) {
       return { entity, ...outcomeOf(thrown) };

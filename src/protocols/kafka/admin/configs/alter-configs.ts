@@ -1,3 +1,5 @@
+import { QuireError } from "../../../../base/errors.js";
+import { ATOMIC_EDITS_LEVEL } from "../../../../base/feature-level.js";
 import { checkTopicName } from "../../../../base/names.js";
 import { audited } from "../../../../routing/audited.js";
 import { newestTopic } from "../../../../routing/newest-topic.js";
@@ -12,7 +14,7 @@ import { defaultsOf } from "./config-entries.js";
 import type { ConfigRefusalLog } from "./config-refusal-log.js";
 import { type ConfigResource, keyOfResource, kindOf } from "./config-resource.js";
 import { alterGroupConfigs } from "./group-configs.js";
-import { keepingChangeOf } from "./kept-configs.js";
+import { dependsOnPresent, keepingChangeOf } from "./kept-configs.js";
 import { defaultStateFor } from "./topic-configs.js";
 
 interface Alteration<Config> {
@@ -54,11 +56,7 @@ async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
       await need(call, "alter", "topic", name);
       await audited(call, validateOnly ? undefined : { topic: { name: shortened(name), configs: auditedConfigs(configs) } }, async () => {
         checkTopicName(name);
-        // Some edits depend on the present settings, such as an append to a list.
-        const topic = await newestTopic(routing, name, call);
-        const edits = editsAtLevel(editsOf(configs), routing.view.featureLevel);
-        const change = keepingChangeOf(edits, { topic, defaults: defaultStateFor(topic, defaultsOf(edge)) }, routing.view.featureLevel);
-        if (!validateOnly && Object.keys(change).length > 0) await updateTopic(routing, name, change, call);
+        await editTopic(edge, { name, edits: editsOf(configs), replacesAll: editsOf === replacingEdits, validateOnly }, call);
       });
       return { ...resource, ...SUCCESS };
     } catch (thrown) {
@@ -68,6 +66,34 @@ async function alter<Config extends Omit<ConfigEdit, "configOperation">>(
     }
   });
   return { responses };
+}
+
+interface TopicAlteration {
+  readonly name: string;
+  readonly edits: readonly ConfigEdit[];
+  readonly replacesAll: boolean;
+  readonly validateOnly: boolean;
+}
+
+/** One of several simultaneous edits succeeds in each round. After the last round, the client gets a retriable error. */
+const ATTEMPTS_MAX = 16;
+
+/** An edit that depends on the present settings, such as an append to a list, begins again if the topic changes meanwhile. */
+async function editTopic(edge: KafkaEdge, { name, edits, replacesAll, validateOnly }: TopicAlteration, call: KafkaCall): Promise<void> {
+  const { routing } = edge;
+  for (let attempt = 1; ; attempt++) {
+    const topic = await newestTopic(routing, name, call);
+    const { featureLevel } = routing.view;
+    const change = keepingChangeOf(editsAtLevel(edits, featureLevel), { topic, defaults: defaultStateFor(topic, defaultsOf(edge)) }, featureLevel);
+    if (validateOnly || Object.keys(change).length === 0) return;
+    const isConditional = featureLevel >= ATOMIC_EDITS_LEVEL && !replacesAll && edits.some(dependsOnPresent);
+    try {
+      await updateTopic(routing, name, isConditional ? { ...change, ifVersion: topic.version } : change, call);
+      return;
+    } catch (thrown) {
+      if (!(isConditional && thrown instanceof QuireError && thrown.reason === "CONFLICT") || attempt === ATTEMPTS_MAX) throw thrown;
+    }
+  }
 }
 
 /** Deletions succeed, because nothing is set at run time. Kafka's tool for reassignments deletes the throttles of all brokers when it ends. */

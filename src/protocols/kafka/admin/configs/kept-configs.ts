@@ -6,13 +6,20 @@ import { QuireError } from "../../../../base/errors.js";
 import { KAFKA_CONFIGS_LEVEL } from "../../../../base/feature-level.js";
 import { type ConfigEdit, ConfigOperation, changeOf, editedList } from "./config-change.js";
 import type { Given } from "./config-values.js";
-import { type ConfigChange, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.js";
+import { type ConfigChange, TIER_CONFIGS, TOPIC_CONFIGS, type TopicConfig, type TopicState } from "./topic-configs.js";
 
 /** Only lists of throttled replicas are longer. They have no effect, and a refusal would fail the reassignment that sets them. */
 const KEPT_LENGTH_MAX = 512;
 
 /** The smaller of these is the topic's `segmentAgeMs`, so an edit of one needs the value of the other. */
 const SEGMENT_AGES = ["segment.ms", "max.compaction.lag.ms"];
+
+/** Whether the change for an edit repeats present values, and would therefore undo a simultaneous edit of another configuration or list item. */
+export const dependsOnPresent = ({ name, configOperation }: ConfigEdit): boolean =>
+  configOperation === ConfigOperation.append ||
+  configOperation === ConfigOperation.subtract ||
+  SEGMENT_AGES.includes(name) ||
+  TIER_CONFIGS.some((config) => config.name === name);
 
 interface Kept extends Given {
   readonly config: TopicConfig;
