@@ -28,6 +28,7 @@ import {
 import { namePatterns } from "./name-patterns.js";
 import { type CopyRun, PartitionCopy } from "./partition-copy.js";
 import { saveHalfMessages } from "./save-half-messages.js";
+import { shareGroupsOf } from "./share-groups-of.js";
 import { UnfinishedJobs } from "./unfinished-jobs.js";
 import { withLock } from "./with-lock.js";
 
@@ -74,10 +75,22 @@ export async function createBackup(quire: Quire, destination: Destination, optio
     const run = new BackupRun(await quire.backupCalls(), destination, options);
     await run.begin(newest);
     const access = options.topics.length === 0 ? await readAccess(quire) : undefined;
+    const configured = await run.calls.shareConfigs();
     const { topics, captured, amqp, mqtt } = await run.copyAll(patterns.matches, quire);
+    const shareGroups = options.topics.length === 0 ? configured : shareGroupsOf(configured, topics);
     // The id decides which backup is the newest, even if the clock was set back.
     const id = idOf(Math.max(captured.timeMs, newest === undefined ? 0 : timeOf(newest) + 1));
-    const manifest = { id, clusterId: quire.clusterId, timeMs: captured.timeMs, writtenBytes: run.writtenBytes, topics, access, amqp: amqp.objects, mqtt };
+    const manifest = {
+      id,
+      clusterId: quire.clusterId,
+      timeMs: captured.timeMs,
+      writtenBytes: run.writtenBytes,
+      topics,
+      access,
+      amqp: amqp.objects,
+      mqtt,
+      ...(shareGroups.length > 0 && { shareGroups }),
+    };
     const cutFlows = options.topics.length === 0 ? [] : cutFlowWarnings(topics.map(savedTopic));
     checkLock();
     await destination.commit(manifest);

@@ -60,7 +60,8 @@ export class Destination {
         hasHidden,
         hasAmqp: manifest.amqp !== undefined,
         hasMqtt: manifest.mqtt !== undefined,
-        hasJobFeatures: manifest.topics.map(savedTopic).some(hasJobFeatures) || manifest.topics.flatMap(halfFilesOf).length > 0,
+        hasJobFeatures:
+          manifest.topics.map(savedTopic).some(hasJobFeatures) || manifest.topics.flatMap(halfFilesOf).length > 0 || manifest.shareGroups !== undefined,
       }),
     );
     await this.store.delete(UNFINISHED);

@@ -9,7 +9,7 @@ const HIDDEN_FORMAT = 2;
 const AMQP_FORMAT = 3;
 /** The format of a manifest with MQTT. An earlier release would restore no sessions, and its `prune` would delete their files. */
 const MQTT_FORMAT = 4;
-/** The format of a file with the job features or half messages of level 9. An earlier release would lose results and settings, and leave flows stuck. */
+/** The format of a file with the job features, half messages or share groups of level 9. An earlier release would lose results and settings, and leave flows stuck. */
 const JOBS_FORMAT = 5;
 
 export const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");

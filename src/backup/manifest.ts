@@ -5,7 +5,7 @@ import type { Packed } from "../base/amqp/packed.js";
 import type { AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec } from "../base/amqp/topology.js";
 import type { MappingTable } from "../base/mqtt/mapping.js";
 import type { Range } from "../base/records/copied-batch.js";
-import type { FinishedJobs, RawQueue, RawSchedule } from "../client/backup/backup-calls.js";
+import type { FinishedJobs, RawQueue, RawSchedule, ShareGroupConfigs } from "../client/backup/backup-calls.js";
 import type { TopicDescription } from "../client/index.js";
 
 export interface SavedFile {
@@ -161,6 +161,8 @@ export interface Manifest {
   readonly amqp?: AmqpBackup | undefined;
   /** From format 4 on. */
   readonly mqtt?: MqttBackup | undefined;
+  /** From format 5 on. Absent if no share group has configurations. */
+  readonly shareGroups?: readonly ShareGroupConfigs[];
 }
 
 /** The chains of partitions, by `chainName`. */

@@ -4,7 +4,16 @@ import { sumOf } from "../base/algorithms/sum-of.js";
 import { settingsForCopy } from "../base/amqp/copy-settings.js";
 import { keyOfName } from "../base/amqp/descriptions.js";
 import { QuireError } from "../base/errors.js";
-import { AMQP_LEVEL, FILTERS_LEVEL, JOB_FEATURES_LEVEL, KAFKA_LEVEL, MQTT_LEVEL, ROCKETMQ_LEVEL, WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
+import {
+  AMQP_LEVEL,
+  FILTERS_LEVEL,
+  JOB_FEATURES_LEVEL,
+  KAFKA_LEVEL,
+  MQTT_LEVEL,
+  ROCKETMQ_LEVEL,
+  SHARE_GROUPS_LEVEL,
+  WHOLE_COPIES_LEVEL,
+} from "../base/feature-level.js";
 import { checkTopicName } from "../base/names.js";
 import { RESTORE_ORIGIN_PREFIX } from "../base/records/copied-batch.js";
 import { jobFeaturesNotEnabled } from "../base/refusals.js";
@@ -21,6 +30,7 @@ import { namePatterns } from "./name-patterns.js";
 import { hasMqtt, type MqttPlan, planMqtt } from "./plan-mqtt.js";
 import { type AmqpPlan, planAmqp } from "./restore-amqp.js";
 import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";
+import { shareGroupsOf } from "./share-groups-of.js";
 
 export interface RestoreChoices {
   /** Names in the backup, in which `*` matches any text. Empty for all topics. */
@@ -48,7 +58,7 @@ export interface PlannedTopic {
   readonly milestones: readonly string[];
 }
 
-export interface RestorePlan {
+export interface RestorePlan extends Pick<RestorePoint, "shareGroups"> {
   readonly point: RestorePoint;
   readonly topics: readonly PlannedTopic[];
   /** Whether groups and schedules were chosen. */
@@ -112,7 +122,25 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   const amqp = await amqpToRestore(quire, point, topics, choices);
   const mqtt = choices.groups ? await mqttToRestore(quire, point, topics) : undefined;
   for (const file of mqttFilesOf(mqtt?.retained, mqtt?.coordinators.values())) checkFile(mqttKey(file), file);
-  return { point, topics, groups: choices.groups, access: needsAccess ? point.access : undefined, ...(amqp && { amqp }), ...(mqtt && { mqtt }), warnings };
+  const shareGroups = choices.groups ? await shareGroupsToRestore(quire, point, topics, choices) : [];
+  return {
+    point,
+    topics,
+    shareGroups,
+    groups: choices.groups,
+    access: needsAccess ? point.access : undefined,
+    ...(amqp && { amqp }),
+    ...(mqtt && { mqtt }),
+    warnings,
+  };
+}
+
+async function shareGroupsToRestore(quire: Quire, { shareGroups = [] }: RestorePoint, topics: readonly PlannedTopic[], choices: RestoreChoices) {
+  const isWhole = choices.topics.length === 0 && (topics.length === 0 || topics.some(({ milestones }) => !milestones.includes(Milestone.groups)));
+  const sources = topics.map(({ source }) => source);
+  const wanted = isWhole ? shareGroups : shareGroupsOf(shareGroups, sources);
+  if (wanted.length > 0) await checkLevel(quire, SHARE_GROUPS_LEVEL, "the backup has configurations of share groups, which need");
+  return wanted;
 }
 
 async function mqttToRestore(quire: Quire, { mqtt }: RestorePoint, topics: readonly PlannedTopic[]): Promise<MqttPlan | undefined> {

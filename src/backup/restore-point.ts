@@ -32,7 +32,7 @@ export interface TopicPoint extends Omit<TopicBackup, "partitions"> {
   readonly partitions: readonly PartitionPoint[];
 }
 
-export interface RestorePoint {
+export interface RestorePoint extends Pick<Manifest, "shareGroups"> {
   /** The backup from which settings and the progress of groups come. Undefined for a time before the first backup. */
   readonly backup: string | undefined;
   /** The backup from which further records up to `timeMs` come. */
@@ -53,9 +53,20 @@ const isIn = (ranges: readonly Range[], offset: number): boolean => ranges.some(
 export const belongsTo = (point: RestorePoint, { endOffset, omitted }: PartitionPoint, { batch, producerId, epoch }: StoredBatch): boolean =>
   batch.baseOffset < endOffset && !isIn(omitted, batch.baseOffset) && epoch < (point.lateEpochs.get(producerId) ?? Number.POSITIVE_INFINITY);
 
-export function pointOf({ id, timeMs, clusterId, topics, access, amqp, mqtt }: Manifest): RestorePoint {
+export function pointOf({ id, timeMs, clusterId, topics, access, amqp, mqtt, shareGroups = [] }: Manifest): RestorePoint {
   const points = topics.map((topic) => ({ ...topic, partitions: topic.partitions.map(wholePartition) }));
-  return { backup: id, laterBackup: undefined, timeMs, clusterId, topics: points, access, ...(amqp && { amqp }), ...(mqtt && { mqtt }), lateEpochs: new Map() };
+  return {
+    backup: id,
+    laterBackup: undefined,
+    timeMs,
+    clusterId,
+    topics: points,
+    access,
+    shareGroups,
+    ...(amqp && { amqp }),
+    ...(mqtt && { mqtt }),
+    lateEpochs: new Map(),
+  };
 }
 
 const wholePartition = ({ chain, tail, open, ...rest }: PartitionBackup): PartitionPoint => ({ ...rest, chunks: [...chain.chunks, ...tail], omitted: open });
@@ -96,6 +107,7 @@ export async function pointAt(destination: Destination, timeMs: number): Promise
     clusterId: later.clusterId,
     topics: [...topics.values()],
     access: (earlier ?? later).access,
+    shareGroups: (earlier ?? later).shareGroups ?? [],
     ...(amqp && { amqp }),
     ...(mqtt && { mqtt }),
     lateEpochs,

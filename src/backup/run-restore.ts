@@ -44,6 +44,8 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
   };
   const names = new Map(plan.topics.map(({ source, name }) => [source.name, name]));
   const topics = plan.topics.map((topic) => new TopicRestore(quire, calls, { ...plan, rename: linkNames(names, topic.source.name) }, topic));
+  // Before the topics, because a waiting share consumer chooses its start as soon as its topic exists.
+  await forEachLimited(plan.shareGroups ?? [], CALLS_AT_ONCE, (group) => calls.restoreShareConfigs(group, signal));
   for (const stage of deadLetterTopicsFirst(topics)) {
     await forEachLimited(stage, PARTITIONS_AT_ONCE, (topic) => topic.chooseJobs({ destination, signal }));
     await forEachLimited(stage, CALLS_AT_ONCE, (topic) => topic.begin(signal));

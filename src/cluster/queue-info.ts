@@ -92,6 +92,8 @@ export interface ConfigureShareGroup {
   readonly kind: "configure-share-group";
   readonly name: string;
   readonly change: ShareSettingsChange;
+  /** For a restore: a name that has settings keeps them, and all queue groups keep their `failuresMax`. */
+  readonly onlyAdds?: true;
 }
 
 export interface DeleteQueue {

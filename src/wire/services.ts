@@ -116,6 +116,8 @@ export type BackupService = {
   readonly ExportMqttSessions: UnaryMethod<backup.ExportMqttSessionsRequest, backup.ExportMqttSessionsResponse>;
   readonly StageMqttSessions: UnaryMethod<backup.StageMqttSessionsRequest, messages.Empty>;
   readonly RestoreMqttSessions: UnaryMethod<backup.RestoreMqttSessionsRequest, backup.RestoreMqttSessionsResponse>;
+  readonly ListShareConfigs: UnaryMethod<backup.ListShareConfigsRequest, backup.ListShareConfigsResponse>;
+  readonly RestoreShareConfigs: UnaryMethod<backup.RestoreShareConfigsRequest, messages.Empty>;
 };
 export const backupService = service<BackupService>("quire.v1.BackupService");
 

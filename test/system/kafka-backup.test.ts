@@ -1,16 +1,20 @@
-/** The offsets of Kafka's groups in backups. Each test has topics and a destination of its own. */
+/** The offsets and configurations of Kafka's groups in backups. Each test has topics and a destination of its own. */
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import kafkajs from "kafkajs";
 import { createBackup } from "../../src/backup/create-backup.js";
 import { Destination } from "../../src/backup/destination.js";
+import { forEachLimited } from "../../src/backup/for-each-limited.js";
 import { planRestore } from "../../src/backup/restore-plan.js";
 import { pointAt, pointOf, type RestorePoint } from "../../src/backup/restore-point.js";
 import { runRestore } from "../../src/backup/run-restore.js";
+import { limits } from "../../src/base/limits.js";
 import type { Quire } from "../../src/client/index.js";
 import { ConsumerGroupHeartbeatClient } from "../../src/protocols/kafka/client/generated/consumer-group-heartbeat.js";
+import { DescribeConfigsClient } from "../../src/protocols/kafka/client/generated/describe-configs.js";
 import { FindCoordinatorClient } from "../../src/protocols/kafka/client/generated/find-coordinator.js";
+import { IncrementalAlterConfigsClient } from "../../src/protocols/kafka/client/generated/incremental-alter-configs.js";
 import { OffsetCommitClient } from "../../src/protocols/kafka/client/generated/offset-commit.js";
 import { OffsetFetchClient } from "../../src/protocols/kafka/client/generated/offset-fetch.js";
 import { MemoryStore } from "../object-store/memory-store.js";
@@ -166,4 +170,56 @@ test("a group with members and a cluster below level 7 stop the plan, unless gro
   await restore(destination, pointOf(manifest), "bare.", { groups: false });
   await restore(destination, pointOf(JSON.parse(JSON.stringify(manifest, (key, value) => (key === "kafkaGroups" ? undefined : value)))), "older.");
   assert.deepEqual([await restoredOffset(groupId, "bare.busy"), await restoredOffset(groupId, "older.busy")], [-1, -1]);
+});
+
+const LIMIT = "share.delivery.count.limit";
+
+/** Null deletes the configuration. */
+async function setLimit(cluster: KafkaCluster, resourceName: string, value: string | null): Promise<void> {
+  using connection = await cluster.connect();
+  const resources = [{ resourceType: 32, resourceName, configs: [{ name: LIMIT, value, configOperation: Number(value === null) }] }];
+  assert.equal((await connection.send(IncrementalAlterConfigsClient, 1, { resources })).responses[0]?.errorCode, 0);
+}
+
+test("a restore adds the configurations of share groups, and changes neither present ones nor queue groups", async () => {
+  const names = ["mailer", "present", "unused"];
+  const restoredLimits = async (): Promise<string> => {
+    using connection = await target.connect();
+    const resources = names.map((resourceName) => ({ resourceType: 32, resourceName, configurationKeys: [LIMIT] }));
+    return (await connection.send(DescribeConfigsClient, 4, { resources })).results.map(({ configs }) => configs[0]?.value).join();
+  };
+  for (const name of names) await setLimit(source, name, "7");
+  await setLimit(target, "present", "9");
+  await fill("mails", 1);
+  await (await source.quire.backupCalls()).configureQueue({ topic: "mails", group: "mailer", settings: { failuresMax: 3 } });
+  const destination = new Destination(new MemoryStore());
+  const { id } = (await createBackup(source.quire, destination, { topics: [], full: false, signal })).manifest;
+  const whole = await destination.manifest(id);
+  const manifest = { ...whole, topics: whole.topics.filter(({ name }) => name === "mails") };
+  const { shareGroups: _, ...older } = manifest;
+
+  await restore(destination, pointOf(older), "older.");
+  await restore(destination, pointOf(manifest), "bare.", { groups: false });
+  assert.equal(await restoredLimits(), "5,9,5");
+  await restore(destination, pointOf(await backUp(destination, "mails")), "chosen.");
+  assert.equal(await restoredLimits(), "7,9,5");
+  await restore(destination, pointOf(manifest), "whole.");
+  assert.equal(await restoredLimits(), "7,9,7");
+  assert.equal((await (await target.quire.backupCalls()).queues()).map(({ settings }) => settings.failuresMax).join(), "3,3,3");
+  await setLimit(target, "unused", null);
+  await restore(destination, pointOf(manifest), "whole.");
+  assert.equal(await restoredLimits(), "7,9,5");
+  assert.equal((await pointAt(destination, whole.timeMs - 1)).shareGroups?.length, 3);
+});
+
+test("the configurations of share groups are checked, and listed beyond one page", async () => {
+  const calls = await target.quire.backupCalls();
+  const add = (group: string, name: string, value: string) => calls.restoreShareConfigs({ group, configs: [{ name, value }] }, signal);
+  await assert.rejects(add("many", LIMIT, "0"), { reason: "INVALID_FIELD" });
+  await assert.rejects(add("many", "share.other", "1"), { reason: "INVALID_FIELD" });
+  await assert.rejects(add("", LIMIT, "1"), { reason: "INVALID_NAME" });
+  const names = Array.from({ length: limits.pageSize + 1 }, (_, n) => `many${n}`);
+  await forEachLimited(names, 32, (name) => add(name, LIMIT, "2"));
+  const listed = (await calls.shareConfigs()).map(({ group }) => group).filter((group) => group.startsWith("many"));
+  assert.deepEqual(listed, names.sort());
 });

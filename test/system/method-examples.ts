@@ -39,6 +39,8 @@ const dataExamples = (namedId: number): Example[] => [
   ["BackupService.ExportMqttSessions", {}, ["describe cluster"]],
   ["BackupService.StageMqttSessions", { origin: "none", number: 1, page: "[]" }, ["alter cluster"]],
   ["BackupService.RestoreMqttSessions", { origin: "none" }, ["alter cluster"]],
+  ["BackupService.ListShareConfigs", {}, []],
+  ["BackupService.RestoreShareConfigs", { group: "mailer" }, ["alter group mailer"]],
   ["CopyService.ReadCopy", { topic }, ["read topic shop"]],
   ["CopyService.WriteCopy", { topic }, ["write topic shop", "alter topic shop"]],
   ["CopyService.WriteCopy", { topic, queuePositions: [{ group: "mailer" }] }, ["write topic shop", "alter topic shop", "alter group mailer"]],

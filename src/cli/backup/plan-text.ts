@@ -10,7 +10,7 @@ import { formatBytes } from "../../base/text/format.js";
 import { paragraph, plural, table } from "../output/print.js";
 import { mqttCounts, mqttText, timeText } from "./summary.js";
 
-export const planFacts = ({ point, topics, access, amqp, mqtt, warnings = [] }: RestorePlan) => ({
+export const planFacts = ({ point, topics, access, amqp, mqtt, shareGroups = [], warnings = [] }: RestorePlan) => ({
   backup: point.backup ?? null,
   laterBackup: point.laterBackup ?? null,
   timeMs: point.timeMs,
@@ -29,6 +29,7 @@ export const planFacts = ({ point, topics, access, amqp, mqtt, warnings = [] }: 
   users: access?.users.length ?? 0,
   rules: access?.rules.length ?? 0,
   quotas: access?.quotas.length ?? 0,
+  ...(shareGroups.length > 0 && { shareGroups: shareGroups.map(({ group }) => group) }),
   ...(warnings.length > 0 && { warnings }),
   ...(amqp && { amqp: amqpFacts(amqp) }),
   ...(mqtt && { mqtt: { ...mqttCounts(mqtt.table?.mappings.length ?? 0, mqtt.retained, mqtt.coordinators.values()), warnings: mqtt.warnings } }),
@@ -54,7 +55,7 @@ function amqpLines({ vhosts, policies, exchanges, queues, bindings, paused }: Re
 
 /** @param wantedMs the time that the user has asked for */
 export function planText(plan: RestorePlan, wantedMs: number | undefined): string {
-  const { topics, users, rules, quotas, amqp, mqtt } = planFacts(plan);
+  const { topics, users, rules, quotas, amqp, mqtt, shareGroups } = planFacts(plan);
   const rows = topics.map(({ name, from, action, partitions, replicas, bytes, consumerGroups, kafkaGroups, queueGroups, schedules }) => [
     name === from ? name : `${name} (was ${from})`,
     ...[action, partitions, replicas, consumerGroups.length + kafkaGroups.length, queueGroups.length, schedules.length, formatBytes(bytes)],
@@ -64,6 +65,7 @@ export function planText(plan: RestorePlan, wantedMs: number | undefined): strin
     paragraph(pointText(plan.point, wantedMs)),
     table(["TOPIC", "ACTION", "PARTITIONS", "REPLICAS", "GROUPS", "QUEUES", "SCHEDULES", "TO COPY"], rows),
     `${plural(topics.length, "topic")} and ${formatBytes(sumOf(topics, ({ bytes }) => bytes))} to copy${access}.`,
+    ...(shareGroups === undefined ? [] : [`Of Kafka: the configurations of ${plural(shareGroups.length, "share group")}.`]),
     ...(amqp === undefined ? [] : amqpLines(amqp)),
     ...(mqtt === undefined ? [] : [mqttText(mqtt), ...mqtt.warnings.map((warning) => paragraph(`Warning: ${printable(warning)}.`))]),
     ...(plan.warnings ?? []).map((warning) => paragraph(`Warning: ${printable(warning)}.`)),

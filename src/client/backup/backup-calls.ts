@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { SHARE_GROUPS_LEVEL } from "../../base/feature-level.js";
 import { normalFilter } from "../../base/filters/filter.js";
 import { backupLimits, limits } from "../../base/limits.js";
 import type { RenameTopic } from "../../base/queues/flow-link.js";
@@ -47,6 +48,12 @@ export interface KafkaPosition {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
+}
+
+/** @internal */
+export interface ShareGroupConfigs {
+  readonly group: string;
+  readonly configs: readonly { readonly name: string; readonly value: string }[];
 }
 
 /** @internal */
@@ -248,6 +255,23 @@ export class BackupCalls {
       const { answers } = await this.#client.metadata.calls.call(groupService.ResetOffsets, { kafkaGroup, topics }, this.#adminLimits());
       for (const { error } of answers) if (error !== null) throw fromStatus(error);
     }
+  }
+
+  /** Asks the controller first, like `topics`. Empty below feature level 9. */
+  async shareConfigs(): Promise<ShareGroupConfigs[]> {
+    if ((await this.currentLevel()) < SHARE_GROUPS_LEVEL) return [];
+    const { calls, cache } = this.#client.metadata;
+    const groups: ShareGroupConfigs[] = [];
+    for (let pageToken = ""; ; ) {
+      const page = await calls.callAt(cache.address(cache.controllerNodeId), backupService.ListShareConfigs, { pageToken }, this.#adminLimits());
+      groups.push(...page.groups);
+      if (page.nextPageToken === "") return groups;
+      pageToken = page.nextPageToken;
+    }
+  }
+
+  async restoreShareConfigs(group: ShareGroupConfigs, signal: AbortSignal): Promise<void> {
+    await this.#client.metadata.calls.call(backupService.RestoreShareConfigs, group, { ...this.#adminLimits(), signal });
   }
 
   async queues(): Promise<RawQueue[]> {

@@ -143,7 +143,8 @@ export class Queues implements MetadataSection, QueuesView {
     this.#remove(this.#groups, topic, name, queueNotFound);
   }
 
-  #configureShareGroup({ name, change }: ConfigureShareGroup): Applied<QueueChange> {
+  #configureShareGroup({ name, change, onlyAdds }: ConfigureShareGroup): Applied<QueueChange> {
+    if (onlyAdds && this.#shareSettings.has(name)) return { result: { id: 0, version: this.#version }, change: NO_CHANGE };
     // The removal of a limit that was never set must not replace that of a queue group.
     const keepsLimit = change.deliveriesMax === undefined || (change.deliveriesMax === null && this.shareSettings(name).deliveriesMax === undefined);
     const chosen = Object.entries({ ...this.shareSettings(name), ...change }).filter(([, value]) => value !== null);
@@ -152,7 +153,7 @@ export class Queues implements MetadataSection, QueuesView {
     if (chosen.length === 0) this.#shareSettings.delete(name);
     else this.#shareSettings.set(name, Object.fromEntries(chosen));
     const failuresMax = change.deliveriesMax ?? SHARE_DEFAULTS.deliveriesMax;
-    const groups = keepsLimit ? [] : [...this.#groups.byId.values()].filter((group) => group.name === name && group.amqp === undefined);
+    const groups = keepsLimit || onlyAdds ? [] : [...this.#groups.byId.values()].filter((group) => group.name === name && group.amqp === undefined);
     for (const group of groups) this.#groups.set({ ...group, settings: { ...group.settings, failuresMax } });
     this.#nextVersion(groups);
     return { result: { id: 0, version: this.#version }, change: NO_CHANGE };

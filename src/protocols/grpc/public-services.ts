@@ -65,6 +65,7 @@ import { JobStream } from "./queues/job-stream.js";
 import * as queues from "./queues/queue-admin.js";
 import { rescheduleJob } from "./queues/reschedule-job.js";
 import { deleteSchedule, listSchedules, setSchedule } from "./queues/schedule-admin.js";
+import { listShareConfigs, restoreShareConfigs } from "./queues/share-configs.js";
 import { settle, TAKE_DEADLINE_MS, take } from "./queues/take-and-settle.js";
 import { watchJobs } from "./queues/watch-jobs.js";
 import { WorkStream } from "./queues/work-stream.js";
@@ -256,6 +257,8 @@ export function addBackupService(server: Pick<RpcServer, "addService">, edge: Ed
     ExportMqttSessions: reads(ADMIN_MS, mqttBackup.exportSessions),
     StageMqttSessions: writes(ADMIN_MS, mqttBackup.stageSessions),
     RestoreMqttSessions: writes(ADMIN_MS, mqttBackup.restoreSessions),
+    ListShareConfigs: reads(ADMIN_MS, listShareConfigs),
+    RestoreShareConfigs: writes(ADMIN_MS, restoreShareConfigs),
   });
 }
 

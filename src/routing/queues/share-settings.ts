@@ -33,3 +33,9 @@ export async function newestShareSettings(routing: Routing, name: string, { rema
   await changeShareSettings(routing, name, {}, ownCall(remainingMs, signal));
   return shareSettingsOf(routing, name);
 }
+
+/** See `ConfigureShareGroup.onlyAdds`. The caller checks the values. */
+export async function addShareSettings(routing: Routing, name: string, change: ShareSettingsChange, context: CallContext): Promise<void> {
+  checkShareLevel(routing);
+  await changeQueues(routing, { kind: "configure-share-group", name, change, onlyAdds: true }, context);
+}

@@ -32,3 +32,6 @@ export type ExportMqttSessionsResponse = GeneratedMessage<"ExportMqttSessionsRes
 export type StageMqttSessionsRequest = GeneratedMessage<"StageMqttSessionsRequest">;
 export type RestoreMqttSessionsRequest = GeneratedMessage<"RestoreMqttSessionsRequest">;
 export type RestoreMqttSessionsResponse = GeneratedMessage<"RestoreMqttSessionsResponse">;
+export type ListShareConfigsRequest = GeneratedMessage<"ListShareConfigsRequest">;
+export type ListShareConfigsResponse = GeneratedMessage<"ListShareConfigsResponse">;
+export type RestoreShareConfigsRequest = GeneratedMessage<"RestoreShareConfigsRequest">;

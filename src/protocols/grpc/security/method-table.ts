@@ -213,6 +213,8 @@ const BackupService = {
   ExportMqttSessions: describesCluster,
   StageMqttSessions: { ...altersCluster, change: ({ coordinator, number }) => ({ coordinator, number }) },
   RestoreMqttSessions: { ...altersCluster, change: ({ coordinator }) => ({ coordinator }) },
+  ListShareConfigs: filtered,
+  RestoreShareConfigs: { needs: ({ group }) => [onGroup("alter", group)], change: whole },
 } satisfies ServiceRows<services.BackupService>;
 
 const StatisticsService = {

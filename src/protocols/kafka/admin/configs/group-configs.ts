@@ -1,8 +1,8 @@
 /** The configurations of the resource type GROUP. Only share groups have any. */
 import { maySee } from "../../../../base/call-context.js";
-import { queueLimits } from "../../../../base/limits.js";
 import { checkQueueGroupName } from "../../../../base/names.js";
-import { SHARE_DEFAULTS, type ShareSettings, startAgeMs } from "../../../../base/queues/share-settings.js";
+import { SHARE_CONFIGS } from "../../../../base/queues/share-configs.js";
+import { SHARE_DEFAULTS, type ShareSettings } from "../../../../base/queues/share-settings.js";
 import type { TopicInfo } from "../../../../cluster/view.js";
 import { audited } from "../../../../routing/audited.js";
 import { changeShareSettings, newestShareSettings } from "../../../../routing/queues/share-settings.js";
@@ -17,43 +17,10 @@ import { ConfigType } from "./topic-configs.js";
 /** The numbers of the protocol. */
 const Source = { default: 5, group: 8 } as const;
 
-interface GroupConfig {
-  readonly name: string;
-  readonly setting: keyof ShareSettings;
-  readonly allowed: string;
-  /** Returns undefined for a text that is not allowed. */
-  parse(text: string): string | number | undefined;
-}
-
-const between = (min: number, max: number): Pick<GroupConfig, "allowed" | "parse"> => ({
-  allowed: `a whole number from ${min} to ${max}`,
-  parse: (text) => (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max ? Number(text) : undefined),
-});
-
-const GROUP_CONFIGS: readonly GroupConfig[] = [
-  {
-    name: "share.auto.offset.reset",
-    setting: "start",
-    allowed: "earliest, latest, or a duration such as by_duration:PT12H",
-    parse: (text) => (text === "earliest" || text === "latest" || startAgeMs(text) !== undefined ? text : undefined),
-  },
-  { name: "share.record.lock.duration.ms", setting: "lockMs", ...between(1_000, queueLimits.leaseMsMax) },
-  { name: "share.delivery.count.limit", setting: "deliveriesMax", ...between(1, 32_767) },
-  // The shortest session outlasts two of the longest intervals.
-  { name: "share.heartbeat.interval.ms", setting: "heartbeatMs", ...between(500, 15_000) },
-  { name: "share.session.timeout.ms", setting: "sessionMs", ...between(45_000, 1_800_000) },
-  {
-    name: "share.isolation.level",
-    setting: "isolation",
-    allowed: "read_committed, because queue groups get only committed records",
-    parse: (text) => (text === SHARE_DEFAULTS.isolation ? text : undefined),
-  },
-];
-
 export async function groupEntries({ queues }: Routing, group: string, call: KafkaCall): Promise<ConfigEntry[]> {
   await need(call, "describe", "group", group);
   const chosen = queues.view.shareSettings(group);
-  return GROUP_CONFIGS.map(({ name, setting, allowed }) => {
+  return SHARE_CONFIGS.map(({ name, setting, allowed }) => {
     const inherited = { name, value: String(SHARE_DEFAULTS[setting]), source: Source.default };
     const own = setting in chosen ? [{ name, value: String(chosen[setting]), source: Source.group }] : [];
     const { value, source } = own[0] ?? inherited;
@@ -96,8 +63,8 @@ export async function alterGroupConfigs(routing: Routing, { name, configs, repla
 
 function changeOf({ name, value, configOperation = ConfigOperation.set }: GroupEdit): [keyof ShareSettings, string | number | null] {
   const { setting, allowed, parse } =
-    GROUP_CONFIGS.find((config) => config.name === name) ??
-    refuse("INVALID_CONFIG", `groups have no configuration ${shown(name)}; use ${GROUP_CONFIGS.map((config) => config.name).join(", ")}`);
+    SHARE_CONFIGS.find((config) => config.name === name) ??
+    refuse("INVALID_CONFIG", `groups have no configuration ${shown(name)}; use ${SHARE_CONFIGS.map((config) => config.name).join(", ")}`);
   if (configOperation === ConfigOperation.delete) return [setting, null];
   if (configOperation !== ConfigOperation.set) refuse("INVALID_CONFIG", `${name} is not a list; set or delete it`);
   return [setting, parse(value?.trim() ?? "") ?? refuse("INVALID_CONFIG", `${name} is ${shown(value ?? "")}; use ${allowed}`)];
