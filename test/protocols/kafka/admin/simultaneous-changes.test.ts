@@ -12,7 +12,7 @@ import { brokerConfigs, hostOf } from "../../../../src/testing/broker-configs.js
 import { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
 
 const [TOPIC, GROUP] = [2, 32];
-const broker = (at: number): string => `${hostOf(at + 1)}:9092`;
+const broker = (at: number): string => `${hostOf((at % 3) + 1)}:9092`;
 
 let cluster: MemoryCluster;
 let quire: Quire;
@@ -26,12 +26,17 @@ before(async () => {
 after(() => cluster.stop());
 
 /** Sends each edit to another broker at once, and returns the values afterwards. */
-async function alter(resourceType: number, resourceName: string, edits: [string, string][], configOperation: number = ConfigOperation.set) {
+async function alter(
+  resourceType: number,
+  resourceName: string,
+  edits: [string, string][],
+  { configOperation = ConfigOperation.set as number, first = 0 } = {},
+) {
   if (resourceType === TOPIC) await quire.topic(resourceName).create();
   await Promise.all(
     edits.map(async ([name, value], at) => {
       const resources = [{ resourceType, resourceName, configs: [{ name, value, configOperation }] }];
-      assert.equal((await kafka.send(broker(at), IncrementalAlterConfigsClient, { resources })).responses[0]?.errorCode, 0);
+      assert.equal((await kafka.send(broker(first + at), IncrementalAlterConfigsClient, { resources })).responses[0]?.errorCode, 0);
     }),
   );
   const { results } = await kafka.send(broker(0), DescribeConfigsClient, { resources: [{ resourceType, resourceName, configurationKeys: null }] });
@@ -51,8 +56,6 @@ test("simultaneous changes to different keys of a quota both take effect, and so
 
 for (const [name, type, configs] of [
   ["independent", TOPIC, { "retention.ms": "7200000", "cleanup.policy": "compact" }],
-  ["coupled", TOPIC, { "segment.ms": "7200000", "max.compaction.lag.ms": "3600000" }],
-  ["reversed", TOPIC, { "max.compaction.lag.ms": "3600000", "segment.ms": "7200000" }],
   ["group", GROUP, { "share.auto.offset.reset": "earliest", "share.delivery.count.limit": "7" }],
 ] as const) {
   test(`simultaneous changes to ${Object.keys(configs).join(" and ")} both take effect`, async () => {
@@ -60,10 +63,17 @@ for (const [name, type, configs] of [
   });
 }
 
+test("simultaneous changes to two configurations of one setting both take effect, at any brokers", async () => {
+  const configs = { "max.compaction.lag.ms": "3600000", "segment.ms": "7200000" };
+  for (let first = 0; first < 6; first++) {
+    assert.deepEqual(await alter(TOPIC, `ages${first}`, Object.entries(configs), { first }), Object.values(configs));
+  }
+});
+
 test("simultaneous appends to a list all take effect", async () => {
   const items = ["0:1", "0:2", "0:3"];
   const edits = items.map((item): [string, string] => ["leader.replication.throttled.replicas", item]);
-  const [list] = await alter(TOPIC, "lists", edits, ConfigOperation.append);
+  const [list] = await alter(TOPIC, "lists", edits, { configOperation: ConfigOperation.append });
   assert.deepEqual(list?.split(",").sort(), items);
 });
 
