@@ -149,6 +149,7 @@ const UNCHECKED = [
   /(^|\.)filter\.(key|separator)$/,
   // Any text.
   /^search$/,
+  /\.kafka_configs\[0\]\.value$/,
   // Filters are nearly any text, and a request that changes nothing may have any version.
   /^(mappings\[0\]\.filter|filter|expected_version)$/,
   // Ignored outside of `Records`; a set of bits that later clients may extend; any text.
