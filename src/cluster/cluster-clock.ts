@@ -130,12 +130,14 @@ export class ClusterClock implements ClusterTime {
     const peers = this.#peers;
     if (peers === undefined) return;
     const { clock } = this.#options;
+    // A pause between these two readings would shift cluster time until the next check.
     const monotonicMs = clock.monotonicMs();
+    const ownOffsetMs = clock.wallMs() - monotonicMs;
     this.#forgetAllBut(new Set(peers.peers));
     const announcing = [...peers.peers].filter((peer) => this.#machines.has(peer) && !this.#isMute(peer, peers.isUp(peer), monotonicMs));
     this.#state = timeAfter(this.#state, {
       monotonicMs,
-      ownOffsetMs: clock.wallMs() - monotonicMs,
+      ownOffsetMs,
       peerOffsetsMs: this.#offsetsOfOtherMachines(),
       machines: new Set([this.#ownMachine, ...announcing.map((peer) => this.#machines.get(peer))]).size,
     });
