@@ -137,7 +137,10 @@ export class Scene implements AsyncDisposable {
     const other = (nodeId: number): number => (nodeId % NODE_IDS.length) + 1;
     await topic.create({ partitions: 1, replicas: through === undefined ? 1 : NODE_IDS.length });
     if (through !== undefined) {
-      await topic.transferLeader(0, needsLeader ? through : other(through));
+      const leader = needsLeader ? through : other(through);
+      // Only the preferred leader keeps its leadership.
+      await this.cluster.admin.admin.startMoves([{ topic: this.topic, partition: 0, target: [leader, other(leader), other(other(leader))] }]);
+      await topic.transferLeader(0, leader);
       return through;
     }
     const leader = (await topic.partitions())[0]?.replicas[0] ?? assert.fail("the partition has a replica");
