@@ -5,7 +5,7 @@
  */
 import { type Term, term } from "../base/ids.js";
 import { adoptTerm, forgetFormerLeader } from "./become-follower.js";
-import { restartElectionTimer } from "./election-timer.js";
+import { extendForTransfer, restartElectionTimer } from "./election-timer.js";
 import { becomeLeader } from "./leader.js";
 import { hasQuorum } from "./quorum.js";
 import { announceRole, isPromotable, isSaved, type State, sendToVoters, termOf } from "./state.js";
@@ -28,6 +28,7 @@ export function startElection<P>(state: State<P>, { isTransfer }: { isTransfer: 
   forgetFormerLeader(state);
   beginCampaign(state, "candidate");
   state.campaign.ownVotePending = { isTransfer };
+  if (isTransfer) extendForTransfer(state);
 }
 
 function beginCampaign<P>(state: State<P>, role: Role): void {

@@ -30,6 +30,7 @@ export function restartElectionTimer<P>(state: State<P>): void {
   const { campaign, leader, following, options } = state;
   const { electionTicks, suspicionTicks, random } = options;
   campaign.elapsedTicks = 0;
+  campaign.isExtended = false;
   const spread = suspicionTicks * 2 ** Math.min(campaign.attempts, 16);
   if (state.membership.isSoleVoter(state.self)) campaign.timeoutTicks = 1;
   else if ((leader !== null && !following.isSuspect) || spread >= electionTicks) campaign.timeoutTicks = electionTicks + random(electionTicks);
@@ -38,6 +39,15 @@ export function restartElectionTimer<P>(state: State<P>): void {
   if (preferredLeader === undefined || attempts > 0 || termOf(state) > 0) return;
   if (preferredLeader === state.self) campaign.timeoutTicks = 1;
   else campaign.timeoutTicks += FIRST_ELECTION_TIMEOUTS * electionTicks;
+}
+
+/**
+ * Gives the election of a leadership transfer an ordinary election timeout more. The short timeout is meant for a failed leader. It would let a slow disk hand
+ * the leadership to any replica, after the transfer was reported as done. A broken link ends the extension.
+ */
+export function extendForTransfer<P>({ campaign, options }: State<P>): void {
+  campaign.timeoutTicks += options.electionTicks;
+  campaign.isExtended = true;
 }
 
 /** Whether this replica refuses candidates, because its leader is alive (safety rule 5). */

@@ -16,7 +16,8 @@ type Snapshot<P> = Extract<Message<P>, { kind: "snapshot" }>;
 function follow<P>(state: State<P>, from: Member, message: Append<P> | Heartbeat | Snapshot<P>): boolean {
   const term = termOf(state);
   if (message.term < term) {
-    send(state, from, { kind: "heartbeat-reply", term, round: 0 });
+    // The reply would depose the leader before the target of its transfer can ask for votes.
+    if (state.campaign.ownVotePending?.isTransfer !== true) send(state, from, { kind: "heartbeat-reply", term, round: 0 });
     return false;
   }
   state.campaign.blocksCandidate = false;

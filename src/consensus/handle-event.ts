@@ -162,6 +162,8 @@ function onPeerDown<P>(state: State<P>, nodeId: NodeId): void {
   } else if (hasPreferredLeader(state, nodeId)) {
     state.campaign.preferredLeader = undefined;
     restartElectionTimer(state);
+  } else if (state.campaign.isExtended) {
+    restartElectionTimer(state);
   }
 }
 

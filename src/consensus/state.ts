@@ -39,6 +39,8 @@ export interface Campaign {
    * election timeout applies.
    */
   attempts: number;
+  /** Whether `extendForTransfer` has extended the running timeout. */
+  isExtended: boolean;
   /** The replies to the current pre-vote or vote request, by replica. Undefined outside a campaign. */
   votes: Map<ReplicaId, boolean> | undefined;
   /**
@@ -173,6 +175,7 @@ export function createState<P>(initial: InitialState, options: CoreOptions): Sta
       elapsedTicks: 0,
       timeoutTicks: 1,
       attempts: 0,
+      isExtended: false,
       votes: undefined,
       ownVotePending: undefined,
       preferredLeader: initial.preferredLeader,

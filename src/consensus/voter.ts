@@ -1,7 +1,7 @@
 /** How a replica replies to candidates. A pre-vote changes neither term nor vote. A vote is on disk before it is sent (safety rules 2, 4 and 5). */
 import { becomeFollower } from "./become-follower.js";
 import { acceptsLog } from "./doubt.js";
-import { restartElectionTimer, shieldsLeader } from "./election-timer.js";
+import { extendForTransfer, restartElectionTimer, shieldsLeader } from "./election-timer.js";
 import { compareLogs } from "./log-view.js";
 import { askForHeartbeat } from "./quiescence.js";
 import { isSaved, type State, send, setTicking, termOf } from "./state.js";
@@ -51,6 +51,7 @@ export function onVote<P>(state: State<P>, from: Member, { term: proposed, last,
   state.hardState = { term: proposed, votedFor: from.replicaId };
   state.voteDue = from;
   restartElectionTimer(state);
+  if (transfer && state.leader === null) extendForTransfer(state);
   setTicking(state, true);
   sendVote(state);
 }

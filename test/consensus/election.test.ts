@@ -203,6 +203,50 @@ test("during a transfer the leader admits no proposals, and the target wins the 
     > n2 leads term 2
     = n2 leader 3/2`));
 
+test("the target of a transfer wins although the other voters save their votes slowly", () =>
+  scenario(`
+    nodes 3
+    elect 1
+    > n1 leads term 1
+    slow 1 3
+    transfer 1 2
+    tick 10
+    > n1 transfer done
+    ! n1 starts a pre-vote
+    ! n2 starts a pre-vote
+    ! n3 starts a pre-vote
+    sync
+    > n2 leads term 2`));
+
+test("a leader stays until the target of its transfer has saved its own vote", () =>
+  scenario(`
+    nodes 3
+    elect 1
+    slow 2
+    transfer 1 2
+    tick 8
+    > n2 starts an election in term 2
+    = n1 leader 1/1
+    sync
+    > n1 transfer done
+    > n2 leads term 2`));
+
+for (const [how, commands] of Object.entries({
+  "within a few ticks if its link breaks": "down 3 2\ntick 5 3",
+  "after an election timeout if it is silent": "tick 15 3",
+})) {
+  test(`the target of a transfer that fails during its election is replaced ${how}`, () =>
+    scenario(`
+      nodes 3
+      elect 1
+      slow 1 3
+      transfer 1 2
+      crash 2
+      sync
+      ${commands}
+      > n3 leads term 3`));
+}
+
 test("a transfer ends without success after one election timeout, and at once if the target is no voter", () =>
   scenario(`
     nodes 4 voters=1,2,3 learners=4
