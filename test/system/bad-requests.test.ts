@@ -283,6 +283,8 @@ for (const [name, valid] of Object.entries(requests)) {
     const cases = [...casesOf(requestTypeOf(method), valid)].flatMap((each, number) =>
       (each.isInvalid || number % FORWARD_EVERY === 0 ? clients : [first]).map((client) => ({ client, ...each })),
     );
+    // These run last, because they create the topic, and TOPIC_EXISTS would then hide whether a value is refused.
+    cases.sort((a, b) => Number(b.field === "validate_only") - Number(a.field === "validate_only"));
     const worker = async (): Promise<void> => {
       for (let next = cases.pop(); next !== undefined; next = cases.pop()) {
         const { client, field, value, request, isInvalid } = next;

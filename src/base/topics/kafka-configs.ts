@@ -6,9 +6,15 @@ export type KafkaConfigs = Readonly<Record<string, string | null>>;
 
 /** The limit for one topic, as JSON. All configurations of Kafka together take less than half of it. */
 const LENGTH_MAX = 4 * KIB;
+const NAME = /^[\w.-]{1,100}$/;
 
 /** @throws QuireError INVALID_SETTING */
 export function checkKafkaConfigs(configs: KafkaConfigs): KafkaConfigs {
+  const invalid = Object.keys(configs).find((name) => !NAME.test(name));
+  if (invalid !== undefined) {
+    const message = `${JSON.stringify(invalid.slice(0, 101))} is not the name of a Kafka configuration; use 1 to 100 letters, digits, ".", "_" and "-"`;
+    throw new QuireError("INVALID_SETTING", message, { details: { setting: "kafkaConfigs" } });
+  }
   const { length } = JSON.stringify(configs);
   if (length <= LENGTH_MAX) return configs;
   throw new QuireError("INVALID_SETTING", `the Kafka configurations of the topic have ${length} characters; the limit is ${LENGTH_MAX}; delete some of them`, {
