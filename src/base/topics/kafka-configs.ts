@@ -1,5 +1,6 @@
 import { QuireError } from "../errors.js";
 import { KIB } from "../limits.js";
+import { shown } from "../shown.js";
 
 /** The configurations that Kafka clients have set for a topic, by name. They have no effect, and are kept only to be read back. In a change, null removes one. */
 export type KafkaConfigs = Readonly<Record<string, string | null>>;
@@ -12,7 +13,7 @@ const NAME = /^[\w.-]{1,100}$/;
 export function checkKafkaConfigs(configs: KafkaConfigs): KafkaConfigs {
   const invalid = Object.keys(configs).find((name) => !NAME.test(name));
   if (invalid !== undefined) {
-    const message = `${JSON.stringify(invalid.slice(0, 101))} is not the name of a Kafka configuration; use 1 to 100 letters, digits, ".", "_" and "-"`;
+    const message = `${shown(invalid)} is not the name of a Kafka configuration; use 1 to 100 letters, digits, ".", "_" and "-"`;
     throw new QuireError("INVALID_SETTING", message, { details: { setting: "kafkaConfigs" } });
   }
   const { length } = JSON.stringify(configs);
