@@ -43,7 +43,7 @@ export function restartElectionTimer<P>(state: State<P>): void {
 
 /**
  * Gives the election of a leadership transfer an ordinary election timeout more. The short timeout is meant for a failed leader. It would let a slow disk hand
- * the leadership to any replica, after the transfer was reported as done. A broken link ends the extension.
+ * the leadership to any replica, after the transfer was reported as done. A broken link to the target ends the extension.
  */
 export function extendForTransfer<P>({ campaign, options }: State<P>): void {
   campaign.timeoutTicks += options.electionTicks;

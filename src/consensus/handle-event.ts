@@ -162,10 +162,14 @@ function onPeerDown<P>(state: State<P>, nodeId: NodeId): void {
   } else if (hasPreferredLeader(state, nodeId)) {
     state.campaign.preferredLeader = undefined;
     restartElectionTimer(state);
-  } else if (state.campaign.isExtended) {
+  } else if (awaitsTarget(state, nodeId)) {
     restartElectionTimer(state);
   }
 }
+
+/** Whether this replica has voted for the target of a leadership transfer on the given broker, and still waits for it. */
+const awaitsTarget = <P>({ campaign, hardState: { votedFor }, membership }: State<P>, nodeId: NodeId): boolean =>
+  campaign.isExtended && votedFor !== null && membership.member(votedFor)?.nodeId === nodeId;
 
 /** Whether this replica leaves the first election to a preferred leader on the given broker. */
 function hasPreferredLeader<P>(state: State<P>, nodeId: NodeId): boolean {
@@ -178,7 +182,7 @@ function onPeerUp<P>(state: State<P>, nodeId: NodeId): void {
   if (state.role === "learner") seekLeader(state, nodeId);
   if (state.leadership !== undefined) {
     for (const member of state.leadership.progress.values()) if (member.member.nodeId === nodeId) onMemberUp(state, state.leadership, member);
-  } else if (state.leader === null && state.role !== "candidate") {
+  } else if (state.leader === null && state.role !== "candidate" && !state.campaign.isExtended) {
     // A replica on that broker may grant a missing vote or know the leader, so this replica campaigns again after a short pause.
     state.campaign.attempts = 0;
     restartElectionTimer(state);

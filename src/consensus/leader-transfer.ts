@@ -8,14 +8,16 @@ import { type Leadership, type State, send, termOf } from "./state.js";
 import type { RequestId } from "./types.js";
 
 /**
- * Begins a transfer. Refuses if another transfer is in progress, or if `to` is this leader, is down, is in doubt, or will not be a
+ * Begins a transfer. Refuses if another transfer is in progress, or if `to` is this leader, is down or silent, is in doubt, or will not be a
  * voter after the current reconfiguration.
  */
 export function beginTransfer<P>(state: State<P>, leadership: Leadership, id: RequestId, to: ReplicaId): void {
   const { voters, incoming } = state.membership.current;
   const isTarget = to !== state.self && (incoming?.voters ?? voters).some((voter) => voter.replicaId === to);
   const progress = leadership.progress.get(to);
-  if (leadership.transfer !== undefined || !isTarget || progress === undefined || progress.isDown || progress.isInDoubt) {
+  // Otherwise, each repetition of a failed transfer would stop proposals for another election timeout.
+  const isSilent = (progress?.silentTicks ?? 0) >= state.options.electionTicks - state.options.heartbeatTicks;
+  if (leadership.transfer !== undefined || !isTarget || progress === undefined || progress.isDown || isSilent || progress.isInDoubt) {
     state.effects.push({ kind: "transfer-ended", id, done: false });
     return;
   }

@@ -210,6 +210,8 @@ test("the target of a transfer wins although the other voters save their votes s
     > n1 leads term 1
     slow 1 3
     transfer 1 2
+    down 3 1                    # only the link to the target matters
+    up 3 1
     tick 10
     > n1 transfer done
     ! n1 starts a pre-vote
@@ -230,6 +232,19 @@ test("a leader stays until the target of its transfer has saved its own vote", (
     sync
     > n1 transfer done
     > n2 leads term 2`));
+
+test("a target whose disk is stuck stops proposals only once", () =>
+  scenario(`
+    nodes 3
+    elect 1
+    slow 2
+    transfer 1 2
+    tick 10
+    > n1 transfer given up
+    transfer 1 2
+    propose 1 "a"
+    > n1 transfer given up
+    > n1 acknowledge "a"`));
 
 for (const [how, commands] of Object.entries({
   "within a few ticks if its link breaks": "down 3 2\ntick 5 3",
