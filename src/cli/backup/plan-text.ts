@@ -65,7 +65,9 @@ export function planText(plan: RestorePlan, wantedMs: number | undefined): strin
     paragraph(pointText(plan.point, wantedMs)),
     table(["TOPIC", "ACTION", "PARTITIONS", "REPLICAS", "GROUPS", "QUEUES", "SCHEDULES", "TO COPY"], rows),
     `${plural(topics.length, "topic")} and ${formatBytes(sumOf(topics, ({ bytes }) => bytes))} to copy${access}.`,
-    ...(shareGroups === undefined ? [] : [`Of Kafka: the configurations of ${plural(shareGroups.length, "share group")}.`]),
+    ...(shareGroups === undefined
+      ? []
+      : [`Of Kafka: the configurations of ${plural(shareGroups.length, "share group")}. A group that already has any keeps its own.`]),
     ...(amqp === undefined ? [] : amqpLines(amqp)),
     ...(mqtt === undefined ? [] : [mqttText(mqtt), ...mqtt.warnings.map((warning) => paragraph(`Warning: ${printable(warning)}.`))]),
     ...(plan.warnings ?? []).map((warning) => paragraph(`Warning: ${printable(warning)}.`)),
