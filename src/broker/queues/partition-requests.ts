@@ -5,7 +5,7 @@ import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import { answerAmqp } from "./consumers/amqp-requests.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
-import { checkDecided, currentJob } from "./ids/current-job.js";
+import { currentJob } from "./ids/current-job.js";
 import { listJobs } from "./list-jobs.js";
 import type { PartitionAnswer, PartitionRequest, PartitionRequests } from "./queues-port.js";
 import { answerReceipt } from "./receipts/answer-receipt.js";
@@ -73,7 +73,6 @@ function positionOf({ state, partition: { replica, term } }: Dispatcher): Partit
 async function cancel({ partition, state, group }: Dispatcher, request: PartitionRequest<"cancel">): Promise<PartitionAnswer<"cancel">> {
   const offset = request.offset ?? currentJob(partition, state, request.jobId ?? "");
   if (offset === undefined) return null;
-  checkDecided(partition, offset);
   return await new Promise((resolve, reject) => {
     partition.writer.add({ kind: "cancel", group: request.group, offsets: [offset] }, (result) => {
       if (result instanceof Error) return reject(result);

@@ -234,16 +234,29 @@ test("the retries of a job hold under a new leader and after its dead letter is 
     }
   }));
 
-test("a job of an open transaction that aborts is neither cancelled nor rescheduled", () =>
+test("a job of an open transaction that aborts is not rescheduled", () =>
   Scenario.run(async (scenario, { topic, queue }) => {
     await queue.create({ keepFinished: { ms: DAY_MS } });
     await topic.send(0, { jobId: "other" });
     await leaveOpen(scenario, (tx, other) => tx.send(other.topic, 1, { jobId: "a" }));
     await topic.send(2);
-    const answers = Promise.all(["a", { partition: 0, offset: 1 }].flatMap((job) => [queue.cancel(job), queue.reschedule(job, { delayMs: DAY_MS })]));
+    const answers = Promise.all(["a", { partition: 0, offset: 1 }].map((job) => queue.reschedule(job, { delayMs: DAY_MS })));
     assert.equal(await queue.cancel("other"), "waiting");
-    assert.deepEqual(await answers, [undefined, false, undefined, false]);
+    assert.deepEqual(await answers, [false, false]);
     assert.deepEqual([await runAll(scenario, topic), (await queue.describe()).totals.cancelled, await queue.job("a")], [[2], 1, undefined]);
+  }));
+
+test("a job is cancelled at once while its transaction is open, and the abort leaves no job and no id behind", () =>
+  Scenario.run(async (scenario, { topic, queue }) => {
+    await queue.create();
+    await topic.send(0, { jobId: "other" });
+    await leaveOpen(scenario, (tx, other) => {
+      for (const jobId of ["a", "b", "c"]) tx.send(other.topic, 1, { jobId });
+    });
+    await topic.send(2);
+    assert.deepEqual([await queue.cancel("a"), await queue.cancel({ partition: 0, offset: 2 })], ["waiting", "waiting"]);
+    await topic.send(3, { jobId: "a" });
+    assert.deepEqual(await runAll(scenario, topic), [0, 2, 3]);
   }));
 
 test("an id leads to the job of a transaction as soon as its commit is confirmed", () =>

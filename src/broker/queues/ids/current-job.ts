@@ -26,13 +26,14 @@ export function namesakesOf({ state, replica, services }: LedQueuePartition, job
  * Returns the offset of the job that an id stands for in a group: the newest unfinished one that is not replaced, or else the newest one. The id of a
  * finished job is forgotten soon after its `deduplicateMs`.
  *
- * @throws QuireError NOT_READY if an open transaction has the id, because its sender learns of the commit before this partition does
+ * @throws QuireError NOT_READY if the choice depends on an open transaction, because its sender learns of the commit before this partition does
  */
 export function currentJob(partition: LedQueuePartition, group: GroupState, jobId: string): number | undefined {
   const { jobIds, idEffects } = partition.state;
   const newest = jobIds.find(jobId)?.offset;
   if (newest === undefined) return undefined;
-  const offsets = [newest, ...namesakesOf(partition, jobId)];
-  for (const offset of offsets) checkDecided(partition, offset);
-  return offsets.find((offset) => group.isUnfinished(offset) && !idEffects.replaced.has(offset)) ?? offsets[0];
+  const unfinished = [...new Set([newest, ...namesakesOf(partition, jobId)])].filter((offset) => group.isUnfinished(offset));
+  // A cancellation waits only if it must, because a worker could get the job first.
+  if (unfinished.length > 1) for (const offset of unfinished) checkDecided(partition, offset);
+  return unfinished.find((offset) => !idEffects.replaced.has(offset)) ?? newest;
 }
