@@ -1,5 +1,5 @@
 // `npm run test:peers`: installs the packed package beside the oldest version that each peer range accepts, and runs test/peers there.
-// It then runs test/outbox/libraries beside the database libraries whose transactions the outbox accepts.
+// It then runs test/client/outbox/libraries beside the database libraries whose transactions the outbox accepts.
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ import { root, run } from "./lib/project.mjs";
 
 /** Long enough for a busy machine. */
 const TIMEOUT_MS = 300_000;
-/** The versions that replace those of test/outbox/libraries/package.json in further runs before a release: the oldest accepted ones, and the next ones. */
+/** The versions that replace those of test/client/outbox/libraries/package.json in further runs before a release: the oldest accepted ones, and the next ones. */
 const OTHER_LIBRARIES = [
   "prisma@6.16.0 @prisma/client@6.16.0 @prisma/adapter-pg@6.16.0 drizzle-orm@0.36.0 postgres@3.4.12 kysely@0.27.0 knex@2.5.0 typeorm@0.3.20",
   "drizzle-orm@1.0.0-rc.6",
@@ -40,7 +40,7 @@ if (process.env.QUIRE_THOROUGH === "1") for (const versions of OTHER_LIBRARIES) 
 function testLibraries(versions) {
   // A project inside the first one finds the packed package there, which saves packing and installing it again.
   const project = mkdtempSync(join(peers, "libraries-"));
-  cpSync(join(root, "test", "outbox", "libraries"), project, { recursive: true });
+  cpSync(join(root, "test", "client", "outbox", "libraries"), project, { recursive: true });
   // The peers of these libraries are large tools that the tests do not use.
   run("npm", ["install", "--prefix", project, "--legacy-peer-deps", "--ignore-scripts", "--prefer-offline", "--no-audit", ...versions], { quiet: true });
   const schema = join(project, "schema.prisma");

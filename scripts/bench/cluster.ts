@@ -1,8 +1,8 @@
 import { rmSync } from "node:fs";
-import { Probes } from "../../src/bench/probes/probes.js";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
 import type { ConnectOptions, CreateTopicOptions, Quire, Topic } from "../../src/client/index.js";
-import { LocalCluster, type LocalClusterOptions } from "../../src/local-cluster/local-cluster.js";
+import { Probes } from "../../src/tools/bench/probes/probes.js";
+import { LocalCluster, type LocalClusterOptions } from "../../src/tools/local-cluster/local-cluster.js";
 import type { Client } from "./builds.js";
 import { probeArguments, probeMeter } from "./costs.js";
 import { createFolder } from "./programs.js";

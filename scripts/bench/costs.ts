@@ -1,8 +1,8 @@
 /** Relates the CPU time and the steps of servers to the work that they have done. */
 import { existsSync, readFileSync } from "node:fs";
-import { announcePhase } from "../../src/bench/probes/announce-phase.js";
-import type { ProbeFigures, ProbeSteps } from "../../src/bench/probes/probe-messages.js";
-import type { Probes } from "../../src/bench/probes/probes.js";
+import { announcePhase } from "../../src/tools/bench/probes/announce-phase.js";
+import type { ProbeFigures, ProbeSteps } from "../../src/tools/bench/probes/probe-messages.js";
+import type { Probes } from "../../src/tools/bench/probes/probes.js";
 import type { Program } from "./programs.js";
 import type { Figures, Meter } from "./scenario.js";
 import { type SystemCounts, startSystemCounts } from "./system-counts.js";

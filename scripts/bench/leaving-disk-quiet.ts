@@ -1,6 +1,6 @@
 import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { folderBytes, inMegabytes } from "../../src/bench/bench-folder.js";
+import { folderBytes, inMegabytes } from "../../src/tools/bench/bench-folder.js";
 import { runProgram } from "./programs.js";
 
 /** The growth that may remain, because journals and metadata outlive a topic. */

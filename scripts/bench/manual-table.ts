@@ -1,7 +1,7 @@
 /** The table of docs/performance.md. */
 import { tmpdir } from "node:os";
-import { conditions } from "../../src/bench/conditions.js";
-import { median } from "../../src/bench/statistics.js";
+import { conditions } from "../../src/tools/bench/conditions.js";
+import { median } from "../../src/tools/bench/statistics.js";
 import { git } from "./builds.js";
 import { type Comparison, formatNumber, type SideResult } from "./rounds.js";
 import { SCENARIOS } from "./scenarios.js";

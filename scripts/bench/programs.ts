@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
-import { WorkerProcess } from "../../src/bench/workers/worker-process.js";
+import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.js";
 
 /** The clients of `quire bench` get the same room (docs/performance.md). */
 export const CLIENT_NODE_ARGUMENTS = ["--initial-old-space-size=96"];

@@ -1,6 +1,7 @@
 /** Runs the sides of a comparison in turns, and formats their figures. */
-import { median } from "../../src/bench/statistics.js";
+
 import { table } from "../../src/cli/output/print.js";
+import { median } from "../../src/tools/bench/statistics.js";
 import type { Figures, Turn } from "./scenario.js";
 
 /** The figures of one side in each round. */

@@ -1,5 +1,5 @@
 /** The process of a `Side`. */
-import { serveParent } from "../../src/bench/workers/worker-process.js";
+import { serveParent } from "../../src/tools/bench/workers/worker-process.js";
 import type { Turn } from "./scenario.js";
 import { SCENARIOS } from "./scenarios.js";
 import type { SideCalls } from "./side.js";

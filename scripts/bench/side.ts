@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { WorkerProcess } from "../../src/bench/workers/worker-process.js";
+import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.js";
 import { CLIENT_NODE_ARGUMENTS } from "./programs.js";
 import type { Figures, Peer, Setup } from "./scenario.js";
 

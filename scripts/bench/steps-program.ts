@@ -9,8 +9,8 @@ import { Session } from "node:inspector/promises";
 import { pathToFileURL } from "node:url";
 import { GCProfiler, getHeapStatistics } from "node:v8";
 import { isMainThread } from "node:worker_threads";
-import { PROBE_CHANNELS, type ProbeSteps, type ProbeWrite } from "../../src/bench/probes/probe-messages.js";
-import type { Log } from "../../src/storage/log.js";
+import type { Log } from "../../src/core/storage/log.js";
+import { PROBE_CHANNELS, type ProbeSteps, type ProbeWrite } from "../../src/tools/bench/probes/probe-messages.js";
 import { messageCounter } from "./message-counter.js";
 
 /** Returns a function that adds to a count of the phase. */

@@ -1,12 +1,12 @@
 // Creates the modules that the files `src/*/*-bundle.d.ts` declare, for the tests and commands of a clone. Dependencies are not part of them.
 import { readFileSync } from "node:fs";
-import { dirname, join, sep } from "node:path";
+import { dirname, join, relative, sep } from "node:path";
 import { root } from "../lib/project.mjs";
 import { filesIn } from "./files.mjs";
 
 const SOURCE = join(root, "dist", "src");
 /** The command line loads these folders too. A second copy of their classes would break `instanceof`. */
-const SHARED_FOLDERS = ["base", "config", "observe"];
+const SHARED_FOLDERS = ["base", "server/config", "server/observe"];
 
 /** Returns the modules that find files relative to their own place, as absolute paths. @param {readonly string[]} files */
 export const placedAmong = (files) =>
@@ -28,7 +28,7 @@ export const bundleTesting = (/** @type {readonly string[]} */ placed) =>
   bundleBesideIndex(join(SOURCE, "testing", "start-test-cluster.js"), "testing-bundle.js", (file) => placed.includes(file) || isListener(file));
 
 /** @param {string} file */
-const isListener = (file) => file.startsWith(join(SOURCE, "protocols", sep)) && !file.startsWith(join(SOURCE, "protocols", "grpc", sep));
+const isListener = (file) => /^protocols\/\w+\/listener\//.test(relative(SOURCE, file).replaceAll(sep, "/"));
 
 /**
  * Shares the modules of the client's public index, whose classes programs test with `instanceof`.

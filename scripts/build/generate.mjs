@@ -47,8 +47,8 @@ export async function writeKafkaCodecs() {
 
 /** Writes the descriptors that the reflection service sends. */
 export async function writeDescriptorSets() {
-  const [protocol, health] = ["dist/src/protocols/grpc/protocol.binpb", "dist/src/protocols/grpc/health.binpb"];
-  mkdirSync(dist("protocols/grpc"), { recursive: true });
+  const [protocol, health] = ["dist/src/api/protocol.binpb", "dist/src/api/health.binpb"];
+  mkdirSync(dist("api"), { recursive: true });
   await startTool("buf", ["build", "proto", "--path=proto/quire/v1", "--path=proto/google/rpc", `--output=${protocol}`]);
   await startTool("buf", ["build", "node_modules/grpc-health-check/proto", `--output=${health}`]);
   return [protocol, health];
@@ -63,7 +63,7 @@ export async function writeDescriptors() {
     join(root, "node_modules/grpc-health-check/proto/health/v1/health.proto"),
     join(root, "node_modules/@grpc/reflection/build/proto/grpc/reflection/v1/reflection.proto"),
   ]);
-  return Object.entries({ wire: own, "protocols/rocketmq": describeProtocol([ROCKETMQ_FILE], ROCKETMQ_PROTOS) }).map(([folder, { services, types }]) =>
+  return Object.entries({ wire: own, "protocols/rocketmq/listener": describeProtocol([ROCKETMQ_FILE], ROCKETMQ_PROTOS) }).map(([folder, { services, types }]) =>
     write(dist(`${folder}/descriptors.js`), `export const services = ${JSON.stringify(services)};\nexport const types = ${JSON.stringify(types)};\n`),
   );
 }

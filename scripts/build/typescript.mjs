@@ -7,7 +7,7 @@ import { filesIn, write } from "./files.mjs";
 export const SOURCE_FOLDERS = ["src", "test", "scripts", "examples"];
 
 /** Whether Node runs this file. The console's page is bundled from its sources, and only its model runs in tests. The Nest application has its own settings. */
-const isForNode = (/** @type {string} */ file) => /(?<!\.d)\.ts$/.test(file) && !/^(src\/console\/web\/(?!model\/)|test\/frameworks\/nest-app\/)/.test(file);
+const isForNode = (/** @type {string} */ file) => /(?<!\.d)\.ts$/.test(file) && !/^(src\/console\/web\/(?!model\/)|test\/client\/frameworks\/nest-app\/)/.test(file);
 
 /** @param {string} source @param {string} ending */
 const outputOf = (source, ending) => `dist/${source.replace(/\.ts$/, ending)}`;
@@ -35,7 +35,7 @@ export async function writeJavaScript(modules, isUnchanged) {
  */
 export async function writeDeclarations(sources) {
   // tsc adds the modules that these import.
-  const modules = sources.filter((file) => isForNode(file) && /^src\/(base|client|frameworks|outbox|testing|wire)\//.test(file));
+  const modules = sources.filter((file) => isForNode(file) && /^src\/(base|client|testing|wire)\//.test(file));
   await emit("declarations", modules, { declaration: true, emitDeclarationOnly: true, stripInternal: true });
   // With this line, TypeScript would refuse a client of `quiremq/testing` where a service expects one of `quiremq-client`.
   for (const file of publicDeclarations(readManifest().exports)) write(file, readFileSync(join(root, file), "utf8").replace(/^ *#private;\r?\n/gm, ""));

@@ -11,7 +11,7 @@ import { API_VERSIONS, DATA_VERSIONS, HAND_WRITTEN } from "./versions.mjs";
 
 const PROTOCOL = "src/protocols/kafka/protocol";
 const BROKER_SIDE = `${PROTOCOL}/generated`;
-const CLIENT_SIDE = "src/protocols/kafka/client/generated";
+const CLIENT_SIDE = "src/protocols/kafka/tools/wire-client/generated";
 const FOR_TESTS = "test/protocols/kafka/protocol/generated";
 
 /** These folders contain only generated files. */

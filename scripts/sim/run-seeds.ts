@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
-import { WorkerProcess } from "../../src/bench/workers/worker-process.js";
 import { showProgressBar } from "../../src/cli/output/progress-bar.js";
+import { WorkerProcess } from "../../src/tools/bench/workers/worker-process.js";
 import type { PlanOptions } from "../../test/simulation/run/plan.js";
 import { addTally, emptyTally } from "../../test/simulation/run/tally.js";
 import type { Failure, Mode, Total } from "./seed-report.js";

@@ -1,5 +1,5 @@
 /** The program of a process that runs seeds. */
-import { serveParent } from "../../src/bench/workers/worker-process.js";
+import { serveParent } from "../../src/tools/bench/workers/worker-process.js";
 import { ClusterSimulation } from "../../test/simulation/run/cluster-simulation.js";
 import type { PlanOptions } from "../../test/simulation/run/plan.js";
 import type { Tally } from "../../test/simulation/run/tally.js";

@@ -201,7 +201,7 @@ export const filterLimits = {
   stepsPerTurn: 1_000_000,
 } as const;
 
-/** The limits of the writes that a broker batches for its clients (`routing/streams/write.ts`). */
+/** The limits of the writes that a broker batches for its clients (`server/routing/streams/write`). */
 export const writeLimits = {
   /** Maximum time from the arrival of records in their queue until their outcome. It covers several elections. */
   timeoutMs: 30_000,

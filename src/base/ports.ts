@@ -43,7 +43,7 @@ export interface Moment {
 }
 
 /**
- * The time on which the brokers of a cluster agree; `cluster/cluster-time.ts` explains how. Data that expires is dated with `latestMs`, and this date is later
+ * The time on which the brokers of a cluster agree; `core/cluster/cluster-time.ts` explains how. Data that expires is dated with `latestMs`, and this date is later
  * compared with `earliestMs`. If the clocks are uncertain, data therefore expires too late rather than too early.
  */
 export interface ClusterTime {

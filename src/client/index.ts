@@ -1,9 +1,6 @@
 /** The public interface of the TypeScript client. Programs cannot import any other module of the package. */
 
 export type { AccessRule, CredentialKind, Operation, Quota, Resource } from "../base/access/access.js";
-export type { AmqpKind } from "../base/amqp/descriptions.js";
-export type { ImportEntry, ImportOutcome } from "../base/amqp/import-entry.js";
-export type { AmqpName } from "../base/amqp/topology.js";
 export type { BrokerStateName } from "../base/cluster/broker-state.js";
 export type { ReplicaCondition } from "../base/cluster/replica-condition.js";
 export type {
@@ -15,6 +12,17 @@ export type {
 } from "../base/connections/connection-description.js";
 export { QuireError, type Reason } from "../base/errors.js";
 export type { Filter } from "../base/filters/filter.js";
+export type { OnChildFailure } from "../base/queues/flow-link.js";
+export type { MissedOccurrences, ScheduleHolder, ScheduleOverlap } from "../base/queues/schedule-rules.js";
+export type { AcksName, CompressionName } from "../base/records/record-batch.js";
+export type { AmqpAdmin, AmqpPageOptions, ImportDefinitionsOptions, ListAmqpOptions } from "../protocols/amqp/client/amqp.js";
+export type { AmqpDeclarations, AmqpNames, AmqpObjects, AmqpQueueStorage } from "../protocols/amqp/client/amqp-description.js";
+export type { AmqpKind } from "../protocols/amqp/model/descriptions.js";
+export type { ImportEntry, ImportOutcome } from "../protocols/amqp/model/import-entry.js";
+export type { AmqpName } from "../protocols/amqp/model/topology.js";
+export type { MqttAdmin, MqttMapOptions, MqttMappingsRequest } from "../protocols/mqtt/client/mqtt.js";
+export type { MqttClientsOptions, MqttGroupsOptions, MqttPage, MqttRetainedOptions, MqttRetainedPage } from "../protocols/mqtt/client/mqtt-lists.js";
+export type { MqttMappingRequest, MqttPlace } from "../protocols/mqtt/client/mqtt-mappings.js";
 export type {
   MqttClient,
   MqttClientDetail,
@@ -28,13 +36,9 @@ export type {
   MqttSubscription,
   MqttSummary,
   MqttTotals,
-} from "../base/mqtt/descriptions.js";
-export type { ChangedMappings as ChangedMqttMappings, Mapping as MqttMapping, MappingTable as MqttMappings } from "../base/mqtt/mapping.js";
-export type { OnChildFailure } from "../base/queues/flow-link.js";
-export type { MissedOccurrences, ScheduleHolder, ScheduleOverlap } from "../base/queues/schedule-rules.js";
-export type { AcksName, CompressionName } from "../base/records/record-batch.js";
-export type { AmqpAdmin, AmqpPageOptions, ImportDefinitionsOptions, ListAmqpOptions } from "./admin/amqp.js";
-export type { AmqpDeclarations, AmqpNames, AmqpObjects, AmqpQueueStorage } from "./admin/amqp-description.js";
+} from "../protocols/mqtt/model/descriptions.js";
+export type { ChangedMappings as ChangedMqttMappings, Mapping as MqttMapping, MappingTable as MqttMappings } from "../protocols/mqtt/model/mapping.js";
+export type { HalfMessage, HalfMessageCounts, HalfMessagePage, HalfMessages, ListHalfMessagesOptions } from "../protocols/rocketmq/client/half-messages.js";
 export type { ClientConnections, ConnectionPage, ListConnectionsOptions } from "./admin/client-connections.js";
 export type { ClusterDescription, IncompleteReplica, ReplicaDescription } from "./admin/cluster-description.js";
 export type {
@@ -46,11 +50,7 @@ export type {
   KafkaGroupDetails,
 } from "./admin/group-description.js";
 export type { GroupOptions, Groups, ResetGroupOptions, ResetPartition } from "./admin/groups.js";
-export type { HalfMessage, HalfMessageCounts, HalfMessagePage, HalfMessages, ListHalfMessagesOptions } from "./admin/half-messages.js";
 export type { BrokerLoad, BrokerProgress, MoveDescription, MoveList, MovePlan, MoveTotals, PartitionTarget, PlannedMove } from "./admin/move-description.js";
-export type { MqttAdmin, MqttMapOptions, MqttMappingsRequest } from "./admin/mqtt.js";
-export type { MqttClientsOptions, MqttGroupsOptions, MqttPage, MqttRetainedOptions, MqttRetainedPage } from "./admin/mqtt-lists.js";
-export type { MqttMappingRequest, MqttPlace } from "./admin/mqtt-mappings.js";
 export type { MoveSelection, Operations, PlanOptions, RemovalOptions, SuccessorOption, WaitOptions } from "./admin/operations.js";
 export type { CreateTokenOptions, CreateUserOptions, RuleOptions, Security, UpdateUserOptions } from "./admin/security.js";
 export type { Caller, CreatedToken, TokenDescription, UserDescription } from "./admin/security-description.js";

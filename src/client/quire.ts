@@ -1,11 +1,11 @@
 import { checkTopicName } from "../base/names.js";
 import { aborted, pause } from "../base/waiting.js";
-import { AmqpAdmin } from "./admin/amqp.js";
+import { AmqpAdmin } from "../protocols/amqp/client/amqp.js";
+import { MqttAdmin } from "../protocols/mqtt/client/mqtt.js";
+import { HalfMessages } from "../protocols/rocketmq/client/half-messages.js";
 import { ClientConnections } from "./admin/client-connections.js";
 import type { ClusterDescription } from "./admin/cluster-description.js";
 import type { Groups } from "./admin/groups.js";
-import { HalfMessages } from "./admin/half-messages.js";
-import { MqttAdmin } from "./admin/mqtt.js";
 import { Operations } from "./admin/operations.js";
 import type { Security } from "./admin/security.js";
 import type { Statistics } from "./admin/statistics.js";

@@ -5,10 +5,10 @@ import { hostOf, isWildcard, portOf } from "../base/address.js";
 import type { AddressByProtocol } from "../base/cluster/listener-addresses.js";
 import { QuireError } from "../base/errors.js";
 import { type NodeId, nodeId } from "../base/ids.js";
-import type { FoundingPeer } from "../cluster/formation/peer-list.js";
-import type { BrokerInfo } from "../cluster/view.js";
-import { AMQP_MANAGEMENT, type ConfiguredListener, listenersOn, type ProtocolName } from "../config/listeners.js";
-import type { Config } from "../config/settings.js";
+import type { FoundingPeer } from "../core/cluster/formation/peer-list.js";
+import type { BrokerInfo } from "../core/cluster/view.js";
+import { AMQP_MANAGEMENT, type ConfiguredListener, listenersOn, type ProtocolName } from "../server/config/listeners.js";
+import type { Config } from "../server/config/settings.js";
 import type { BrokerPorts } from "./broker-ports.js";
 import type { HeldPorts } from "./held-ports.js";
 

@@ -1,5 +1,5 @@
 import type { DiskRoom } from "../base/cluster/disk-room.js";
-import type { PeerNetwork } from "../links/peer-network.js";
+import type { PeerNetwork } from "../core/links/peer-network.js";
 import type { BrokerContext } from "./broker-context.js";
 
 /** Logs when this broker's disk runs out of room for records or has room again, and announces the change to the other brokers. */

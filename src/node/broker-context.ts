@@ -1,11 +1,11 @@
 import type { Logger, Metrics } from "../base/ports.js";
-import type { FolderPlace } from "../broker/tiers/tiers-port.js";
-import type { ClusterMembership } from "../cluster/formation/cluster-membership.js";
-import type { BrokerInfo } from "../cluster/view.js";
-import type { Config } from "../config/settings.js";
-import type { GrpcFormationPeers } from "../links/grpc-formation-peers.js";
-import type { PeerClient } from "../links/peer-client.js";
-import type { Audit } from "../security/audit.js";
+import type { FolderPlace } from "../core/broker/tiers/tiers-port.js";
+import type { ClusterMembership } from "../core/cluster/formation/cluster-membership.js";
+import type { BrokerInfo } from "../core/cluster/view.js";
+import type { GrpcFormationPeers } from "../core/links/grpc-formation-peers.js";
+import type { PeerClient } from "../core/links/peer-client.js";
+import type { Config } from "../server/config/settings.js";
+import type { Audit } from "../server/security/audit.js";
 import type { ListenerAddresses } from "./addresses.js";
 import type { BrokerPorts } from "./broker-ports.js";
 import type { BrokerTransport } from "./broker-transport.js";

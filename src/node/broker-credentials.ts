@@ -3,11 +3,11 @@ import { connect, createSecureContext, type SecureContext, type TLSSocket } from
 import { CallCredentials, ChannelCredentials, type ChannelOptions, type experimental } from "@grpc/grpc-js";
 import { limits } from "../base/limits.js";
 import type { Clock } from "../base/ports.js";
-import { securityOf } from "../tls/connection-security.js";
-import { explainHandshake } from "../tls/explain-failure.js";
-import type { ReportFailure } from "../tls/failure-log.js";
-import { contextOptions, type MaterialSource, type TlsMaterial } from "../tls/tls-material.js";
 import { EXPECTED_NODE, ON_TLS_HANDSHAKE } from "../wire/channel-options.js";
+import { securityOf } from "../wire/tls/connection-security.js";
+import { explainHandshake } from "../wire/tls/explain-failure.js";
+import type { ReportFailure } from "../wire/tls/failure-log.js";
+import { contextOptions, type MaterialSource, type TlsMaterial } from "../wire/tls/tls-material.js";
 
 export interface BrokerCredentialsOptions {
   readonly source: MaterialSource;

@@ -1,9 +1,9 @@
-import type { LocalDataPlane } from "../broker/data-plane.js";
-import { ReplicationSurvey } from "../cluster/replication-survey.js";
-import type { ClusterView } from "../cluster/view.js";
-import type { PeerNetwork } from "../links/peer-network.js";
-import type { PublicServer } from "../protocols/grpc/server.js";
-import type { ReplicaManager } from "../replica/replica-ports.js";
+import type { PublicServer } from "../api/server.js";
+import type { LocalDataPlane } from "../core/broker/data-plane.js";
+import { ReplicationSurvey } from "../core/cluster/replication-survey.js";
+import type { ClusterView } from "../core/cluster/view.js";
+import type { PeerNetwork } from "../core/links/peer-network.js";
+import type { ReplicaManager } from "../core/replica/replica-ports.js";
 import type { BrokerContext } from "./broker-context.js";
 
 interface BrokerGaugesParts {

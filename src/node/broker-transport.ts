@@ -1,15 +1,15 @@
 import type { Logger, Metrics } from "../base/ports.js";
-import { portsOf } from "../config/ports-of.js";
-import type { Config } from "../config/settings.js";
-import { CertificateFiles } from "../tls/certificate-files.js";
-import type { CertificateExpiry } from "../tls/check-material.js";
-import { limitFailureLog } from "../tls/failure-log.js";
-import { selfSignedSource } from "../tls/self-signed-source.js";
-import type { PortTls } from "../tls/tls-gate.js";
+import { portsOf } from "../server/config/ports-of.js";
+import type { Config } from "../server/config/settings.js";
 import { dialWith } from "../wire/channel/grpc-channel.js";
 import { STRANGER_CONNECTIONS_MAX, strangerLimits } from "../wire/server/stranger-limits.js";
+import { CertificateFiles } from "../wire/tls/certificate-files.js";
+import type { CertificateExpiry } from "../wire/tls/check-material.js";
+import { limitFailureLog } from "../wire/tls/failure-log.js";
+import { selfSignedSource } from "../wire/tls/self-signed-source.js";
+import type { PortTls } from "../wire/tls/tls-gate.js";
 import type { CreateServer, Dial, ServerSecurity } from "../wire/transport.js";
-import { ProtocolGate } from "../wrong-port/protocol-gate.js";
+import { ProtocolGate } from "../wire/wrong-port/protocol-gate.js";
 import { BrokerCredentials } from "./broker-credentials.js";
 import type { BrokerPorts } from "./broker-ports.js";
 

@@ -1,5 +1,5 @@
 import { portOf } from "../base/address.js";
-import type { Config } from "../config/settings.js";
+import type { Config } from "../server/config/settings.js";
 
 interface CallTiming {
   /** The pause between two calls of a cluster to its absent founders. */

@@ -1,13 +1,13 @@
 import { QuireError } from "../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
-import { type CompletenessReport, reportCompleteness } from "../cluster/completeness.js";
-import { CompletenessSurvey } from "../cluster/completeness-survey.js";
-import type { LocalView } from "../cluster/local-view.js";
-import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
-import type { PeerClient } from "../links/peer-client.js";
-import { peerService } from "../links/peer-service.js";
-import type { ReplicaManager } from "../replica/replica-ports.js";
+import { type CompletenessReport, reportCompleteness } from "../core/cluster/completeness.js";
+import { CompletenessSurvey } from "../core/cluster/completeness-survey.js";
+import type { LocalView } from "../core/cluster/local-view.js";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
+import type { PeerClient } from "../core/links/peer-client.js";
+import { peerService } from "../core/links/peer-service.js";
+import type { ReplicaManager } from "../core/replica/replica-ports.js";
 
 export interface CompletenessReportsOptions {
   readonly view: LocalView;

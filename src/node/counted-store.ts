@@ -1,6 +1,6 @@
 import type { Metrics } from "../base/ports.js";
-import { ROLL_CALL_PREFIX } from "../broker/tiers/owner/roll-call.js";
-import type { TierStore } from "../broker/tiers/tiers-port.js";
+import { ROLL_CALL_PREFIX } from "../core/broker/tiers/owner/roll-call.js";
+import type { TierStore } from "../core/broker/tiers/tiers-port.js";
 
 /** Counts the calls of a store when they end. Each page of a list counts as one. */
 export function countedStore(store: TierStore, metrics: Metrics): TierStore {

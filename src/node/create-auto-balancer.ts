@@ -1,12 +1,12 @@
 import { QuireError } from "../base/errors.js";
-import { runSliced } from "../broker/groups/sliced.js";
-import { AutoBalancer } from "../cluster/balance/auto-balancer.js";
-import type { DiskLimits } from "../cluster/balance/disk-limits.js";
-import { planBalance } from "../cluster/balance/plan-balance.js";
-import type { Controller } from "../cluster/controller/controller.js";
-import type { ClusterView } from "../cluster/view.js";
-import { measureCluster } from "../statistics/plans/measure-cluster.js";
-import type { Statistics } from "../statistics/statistics.js";
+import { runSliced } from "../core/broker/groups/sliced.js";
+import { AutoBalancer } from "../core/cluster/balance/auto-balancer.js";
+import type { DiskLimits } from "../core/cluster/balance/disk-limits.js";
+import { planBalance } from "../core/cluster/balance/plan-balance.js";
+import type { Controller } from "../core/cluster/controller/controller.js";
+import type { ClusterView } from "../core/cluster/view.js";
+import { measureCluster } from "../server/statistics/plans/measure-cluster.js";
+import type { Statistics } from "../server/statistics/statistics.js";
 import type { BrokerContext } from "./broker-context.js";
 
 export const diskLimitsOf = ({ balance, disk }: BrokerContext["config"]): DiskLimits => ({

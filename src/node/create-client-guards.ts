@@ -1,11 +1,11 @@
 import { countdown, ownCall } from "../base/call-context.js";
-import type { ClientGuards } from "../listener/client-guards.js";
-import { ConnectionRegistry } from "../listener/connections/connection-registry.js";
-import { changeAccess } from "../routing/access.js";
-import type { Routing } from "../routing/routing.js";
-import { Authorizer } from "../security/authorizer.js";
-import { Logins } from "../security/logins/logins.js";
-import { Quotas } from "../security/quotas/quotas.js";
+import type { ClientGuards } from "../server/listener/client-guards.js";
+import { ConnectionRegistry } from "../server/listener/connections/connection-registry.js";
+import { changeAccess } from "../server/routing/access.js";
+import type { Routing } from "../server/routing/routing.js";
+import { Authorizer } from "../server/security/authorizer.js";
+import { Logins } from "../server/security/logins/logins.js";
+import { Quotas } from "../server/security/quotas/quotas.js";
 import type { BrokerContext } from "./broker-context.js";
 
 const SET_USER_MS = 10_000;

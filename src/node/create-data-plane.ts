@@ -1,11 +1,11 @@
 import type { NodeId } from "../base/ids.js";
-import { LocalDataPlane } from "../broker/data-plane.js";
-import type { QueueCluster } from "../broker/queues/queues-port.js";
-import type { AskLeaders } from "../broker/transactions/transactions-port.js";
-import type { LocalView } from "../cluster/local-view.js";
-import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
-import type { ProducerUses } from "../cluster/producer-uses.js";
-import type { LocalReplicaManager } from "../replica/replica-manager.js";
+import { LocalDataPlane } from "../core/broker/data-plane.js";
+import type { QueueCluster } from "../core/broker/queues/queues-port.js";
+import type { AskLeaders } from "../core/broker/transactions/transactions-port.js";
+import type { LocalView } from "../core/cluster/local-view.js";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
+import type { ProducerUses } from "../core/cluster/producer-uses.js";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import type { BrokerContext } from "./broker-context.js";
 import { recordCodec } from "./record-codec.js";
 

@@ -1,11 +1,11 @@
 import { NEWEST_FEATURE_LEVEL } from "../base/feature-level.js";
 import { brokerRemoved } from "../base/refusals.js";
-import type { LocalView } from "../cluster/local-view.js";
-import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
-import type { PeerNetworkEvents } from "../links/peer-link.js";
-import { PeerNetwork } from "../links/peer-network.js";
-import { peerTimingOf } from "../links/peer-timing.js";
-import type { LocalReplicaManager } from "../replica/replica-manager.js";
+import type { LocalView } from "../core/cluster/local-view.js";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
+import type { PeerNetworkEvents } from "../core/links/peer-link.js";
+import { PeerNetwork } from "../core/links/peer-network.js";
+import { peerTimingOf } from "../core/links/peer-timing.js";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import type { BrokerContext } from "./broker-context.js";
 import { stopIfLeftBehind } from "./stop-if-left-behind.js";
 

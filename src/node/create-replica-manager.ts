@@ -1,14 +1,14 @@
 import { METADATA_REPLICA_SET } from "../base/ids.js";
-import type { LocalTiers } from "../broker/tiers/local-tiers.js";
-import { historyWithoutStore } from "../broker/tiers/read/without-store.js";
-import type { LocalView } from "../cluster/local-view.js";
-import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
-import type { OwnLeaderships } from "../cluster/own-leaderships.js";
-import type { Reconciler } from "../cluster/reconciler.js";
-import type { PeerNetwork } from "../links/peer-network.js";
-import { LocalReplicaManager, type ReplicaManagerOptions } from "../replica/replica-manager.js";
-import type { Replica } from "../replica/replica-ports.js";
-import type { Routing } from "../routing/routing.js";
+import type { LocalTiers } from "../core/broker/tiers/local-tiers.js";
+import { historyWithoutStore } from "../core/broker/tiers/read/without-store.js";
+import type { LocalView } from "../core/cluster/local-view.js";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
+import type { OwnLeaderships } from "../core/cluster/own-leaderships.js";
+import type { Reconciler } from "../core/cluster/reconciler.js";
+import type { PeerNetwork } from "../core/links/peer-network.js";
+import { LocalReplicaManager, type ReplicaManagerOptions } from "../core/replica/replica-manager.js";
+import type { Replica } from "../core/replica/replica-ports.js";
+import type { Routing } from "../server/routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import { stateMachines } from "./state-machines.js";
 

@@ -1,11 +1,11 @@
 import { onAbort } from "../base/on-abort.js";
-import { findState } from "../broker/partition/partition-state.js";
-import { LocalTiers } from "../broker/tiers/local-tiers.js";
-import { TierState } from "../broker/tiers/state/tier-state.js";
-import { storeMetadata } from "../cluster/controller/store-metadata.js";
-import type { LocalView } from "../cluster/local-view.js";
-import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
-import type { LocalReplicaManager } from "../replica/replica-manager.js";
+import { findState } from "../core/broker/partition/partition-state.js";
+import { LocalTiers } from "../core/broker/tiers/local-tiers.js";
+import { TierState } from "../core/broker/tiers/state/tier-state.js";
+import { storeMetadata } from "../core/cluster/controller/store-metadata.js";
+import type { LocalView } from "../core/cluster/local-view.js";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import type { BrokerContext } from "./broker-context.js";
 import { countedStore } from "./counted-store.js";
 

@@ -2,13 +2,13 @@
 import { stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { portOf } from "../base/address.js";
-import type { FolderPlace } from "../broker/tiers/tiers-port.js";
-import { type FoundingRecord, founderOf } from "../cluster/formation/cluster-membership.js";
-import type { BrokerInfo } from "../cluster/view.js";
-import type { Config } from "../config/settings.js";
-import type { DataFolder } from "../storage/data-folder.js";
-import type { Files } from "../storage/files.js";
-import { TimeFile } from "../storage/time-file.js";
+import type { FolderPlace } from "../core/broker/tiers/tiers-port.js";
+import { type FoundingRecord, founderOf } from "../core/cluster/formation/cluster-membership.js";
+import type { BrokerInfo } from "../core/cluster/view.js";
+import type { DataFolder } from "../core/storage/data-folder.js";
+import type { Files } from "../core/storage/files.js";
+import { TimeFile } from "../core/storage/time-file.js";
+import type { Config } from "../server/config/settings.js";
 
 const KEY = "place";
 

@@ -1,12 +1,12 @@
 import { toQuireError } from "../base/errors.js";
 import { brokerRemoved } from "../base/refusals.js";
-import type { LocalView } from "../cluster/local-view.js";
-import { loggedBrokers } from "../cluster/logged-brokers.js";
-import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
-import type { BrokerInfo } from "../cluster/view.js";
-import type { PeerNetwork } from "../links/peer-network.js";
-import type { LocalReplicaManager } from "../replica/replica-manager.js";
-import type { Replica } from "../replica/replica-ports.js";
+import type { LocalView } from "../core/cluster/local-view.js";
+import { loggedBrokers } from "../core/cluster/logged-brokers.js";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
+import type { BrokerInfo } from "../core/cluster/view.js";
+import type { PeerNetwork } from "../core/links/peer-network.js";
+import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
+import type { Replica } from "../core/replica/replica-ports.js";
 import type { BrokerContext } from "./broker-context.js";
 import { peersOf } from "./other-brokers.js";
 

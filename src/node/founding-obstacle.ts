@@ -1,8 +1,8 @@
 import { nodeId as asNodeId } from "../base/ids.js";
-import { machineBrokers } from "../config/machine-brokers.js";
-import type { Config } from "../config/settings.js";
-import type { Files } from "../storage/files.js";
-import { readIdentity } from "../storage/identity.js";
+import type { Files } from "../core/storage/files.js";
+import { readIdentity } from "../core/storage/identity.js";
+import { machineBrokers } from "../server/config/machine-brokers.js";
+import type { Config } from "../server/config/settings.js";
 
 /**
  * Returns why a broker must not create a cluster, with the remedy. An empty folder looks like a first start, but the folders of the machine's further brokers

@@ -1,9 +1,9 @@
 import type { NodeId, ReplicaSetId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
-import { machineOf } from "../cluster/failure-domains.js";
-import type { ClusterView } from "../cluster/view.js";
-import type { Member, Replica, ReplicaManager } from "../replica/replica-ports.js";
-import { awaitView } from "../routing/await-view.js";
+import { machineOf } from "../core/cluster/failure-domains.js";
+import type { ClusterView } from "../core/cluster/view.js";
+import type { Member, Replica, ReplicaManager } from "../core/replica/replica-ports.js";
+import { awaitView } from "../server/routing/await-view.js";
 import type { BrokerContext } from "./broker-context.js";
 
 const CONCURRENCY = 32;

@@ -1,15 +1,15 @@
 /** Loads, starts and stops the listeners of the table in config/listeners.ts. */
 import { resolve } from "node:path";
+import type { PublicServer } from "../api/server.js";
 import { hostNameOf } from "../base/address.js";
 import { assert } from "../base/assert.js";
-import { AMQP_MANAGEMENT, listeners, type ProtocolName } from "../config/listeners.js";
-import type { ClientGuards } from "../listener/client-guards.js";
-import { ClientSession } from "../listener/client-session.js";
-import type { Listener, ListenerParts, OpenSession } from "../listener/listener.js";
-import { SocketServer } from "../listener/socket-server.js";
-import type { PublicServer } from "../protocols/grpc/server.js";
-import type { ReplicaManager } from "../replica/replica-ports.js";
-import type { Routing } from "../routing/routing.js";
+import type { ReplicaManager } from "../core/replica/replica-ports.js";
+import { AMQP_MANAGEMENT, listeners, type ProtocolName } from "../server/config/listeners.js";
+import type { ClientGuards } from "../server/listener/client-guards.js";
+import { ClientSession } from "../server/listener/client-session.js";
+import type { Listener, ListenerParts, OpenSession } from "../server/listener/listener.js";
+import { SocketServer } from "../server/listener/socket-server.js";
+import type { Routing } from "../server/routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 import { release } from "./release.js";
@@ -72,7 +72,7 @@ export class Listeners {
 }
 
 async function createKafkaListener(parts: ListenerParts, { config }: BrokerContext, { replicas, statistics }: BrokerParts): Promise<Listener> {
-  const { KafkaListener } = await import("../protocols/kafka/server/listener.js");
+  const { KafkaListener } = await import("../protocols/kafka/listener/server/listener.js");
   return new KafkaListener({
     ...parts,
     statistics: statistics.cluster,
@@ -101,12 +101,12 @@ async function createKafkaListener(parts: ListenerParts, { config }: BrokerConte
 }
 
 async function createAmqpListener(parts: ListenerParts, { config }: BrokerContext): Promise<Listener> {
-  const { AmqpListener } = await import("../protocols/amqp/amqp-listener.js");
+  const { AmqpListener } = await import("../protocols/amqp/listener/amqp-listener.js");
   return new AmqpListener({ ...parts, settings: config.amqp });
 }
 
 async function createMqttListener({ port, sockets, routing }: ListenerParts, { config }: BrokerContext): Promise<Listener> {
-  const { mqttListener } = await import("../protocols/mqtt/mqtt-listener.js");
+  const { mqttListener } = await import("../protocols/mqtt/listener/mqtt-listener.js");
   const hosts = [port.advertise, config.advertise, ...config.http.hosts].map(hostNameOf);
   return mqttListener({
     port: { ...port, fleet: config.mqtt },
@@ -120,14 +120,14 @@ async function createMqttListener({ port, sockets, routing }: ListenerParts, { c
 }
 
 async function createRocketmqListener(parts: ListenerParts, { config, transport }: BrokerContext, { guards }: BrokerParts): Promise<Listener> {
-  const { rocketmqListener } = await import("../protocols/rocketmq/rocketmq-listener.js");
+  const { rocketmqListener } = await import("../protocols/rocketmq/listener/rocketmq-listener.js");
   const limits = { streamsMax: config.streams.perBrokerMax, unaryCallsMax: config.streams.perBrokerMax };
   const settings = { ...config.rocketmq, recordBytesMax: config.produce.recordBytesMax };
   return rocketmqListener({ ...parts, guards, limits, createServer: transport.listenerServer(parts.port.name) }, settings);
 }
 
 async function createAmqpManagement(sockets: SocketServer, context: BrokerContext, { routing, statistics, guards }: BrokerParts): Promise<Listener> {
-  const { createManagementListener } = await import("../protocols/amqp/management/management-listener.js");
+  const { createManagementListener } = await import("../protocols/amqp/listener/management/management-listener.js");
   const { amqp, http, advertise } = context.config;
   const listen = amqp.managementListen;
   return createManagementListener({

@@ -1,6 +1,6 @@
 import type { Metrics } from "../base/ports.js";
-import type { MoveProgress, MovesAdmin } from "../cluster/move-info.js";
-import type { ClusterView } from "../cluster/view.js";
+import type { MoveProgress, MovesAdmin } from "../core/cluster/move-info.js";
+import type { ClusterView } from "../core/cluster/view.js";
 
 /**
  * Registers the metrics of moves and of the states of brokers. Only the controller exports the moves. They are those of the previous reading, because metrics

@@ -1,8 +1,8 @@
 import type { Clock, Logger } from "../base/ports.js";
-import type { Config } from "../config/settings.js";
-import { AuditFile } from "../observe/audit-file.js";
-import type { Audit } from "../security/audit.js";
-import { AuditLog } from "../security/audit-log.js";
+import type { Config } from "../server/config/settings.js";
+import { AuditFile } from "../server/observe/audit-file.js";
+import type { Audit } from "../server/security/audit.js";
+import { AuditLog } from "../server/security/audit-log.js";
 
 export interface OpenAudit {
   readonly audit: Audit;

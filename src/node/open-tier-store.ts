@@ -1,9 +1,9 @@
 import { systemClock } from "../base/system-ports.js";
-import type { TierStore } from "../broker/tiers/tiers-port.js";
-import type { Config } from "../config/settings.js";
-import { locateBucket } from "../object-store/locate-bucket.js";
-import type { Store } from "../object-store/store.js";
-import { BROKER_USE } from "../object-store/store-use.js";
+import type { TierStore } from "../core/broker/tiers/tiers-port.js";
+import { locateBucket } from "../core/object-store/locate-bucket.js";
+import type { Store } from "../core/object-store/store.js";
+import { BROKER_USE } from "../core/object-store/store-use.js";
+import type { Config } from "../server/config/settings.js";
 
 export interface TierStoreUser {
   /** Ends all calls. */
@@ -16,11 +16,11 @@ export interface TierStoreUser {
 export async function loadTierStore({ tiering }: Config, user: TierStoreUser): Promise<Store> {
   const bucket = locateBucket(tiering, process.env, BROKER_USE);
   if (bucket === undefined) {
-    const { SharedFolder } = await import("../object-store/shared-folder.js");
+    const { SharedFolder } = await import("../core/object-store/shared-folder.js");
     return new SharedFolder(tiering.store, { ...user, landmark: "topics", clock: systemClock });
   }
-  const { S3Store } = await import("../object-store/s3-store.js");
-  const { credentialsOf } = await import("../object-store/credentials.js");
+  const { S3Store } = await import("../core/object-store/s3-store.js");
+  const { credentialsOf } = await import("../core/object-store/credentials.js");
   return new S3Store({ ...bucket, credentials: credentialsOf(process.env, bucket.region), use: BROKER_USE, stopped: user.stopped });
 }
 

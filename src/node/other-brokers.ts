@@ -1,9 +1,9 @@
 import { QuireError, toQuireError } from "../base/errors.js";
-import type { FormationPeers } from "../cluster/formation/formation-types.js";
-import { isLost } from "../cluster/lost-broker.js";
-import type { BrokerInfo, ClusterView } from "../cluster/view.js";
-import type { Config } from "../config/settings.js";
-import type { Peer } from "../links/peer-network.js";
+import type { FormationPeers } from "../core/cluster/formation/formation-types.js";
+import { isLost } from "../core/cluster/lost-broker.js";
+import type { BrokerInfo, ClusterView } from "../core/cluster/view.js";
+import type { Peer } from "../core/links/peer-network.js";
+import type { Config } from "../server/config/settings.js";
 
 /**
  * Returns the brokers of the cluster, with their addresses from the cluster metadata and from the configuration. The addresses in the metadata can be outdated:

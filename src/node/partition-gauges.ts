@@ -1,7 +1,7 @@
 import type { Metrics } from "../base/ports.js";
 import { isInternalTopic } from "../base/topics/coordinator-topic.js";
-import type { ClusterView } from "../cluster/view.js";
-import type { Replica, ReplicaManager } from "../replica/replica-ports.js";
+import type { ClusterView } from "../core/cluster/view.js";
+import type { Replica, ReplicaManager } from "../core/replica/replica-ports.js";
 
 /** Registers the metrics that have one time series for each partition. */
 export function addPartitionGauges(metrics: Metrics, { view, replicas }: { readonly view: ClusterView; readonly replicas: ReplicaManager }): void {

@@ -1,7 +1,7 @@
 import type { Metrics } from "../base/ports.js";
 import { JOB_STATES } from "../base/queues/job-states.js";
-import type { Finish } from "../broker/queues/state/group-state.js";
-import type { MeasuredQueue } from "../statistics/queue-meter.js";
+import type { Finish } from "../core/broker/queues/state/group-state.js";
+import type { MeasuredQueue } from "../server/statistics/queue-meter.js";
 
 const OUTCOMES: Readonly<Record<Finish, string>> = {
   done: "done",

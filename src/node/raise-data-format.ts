@@ -1,6 +1,6 @@
 import type { Logger } from "../base/ports.js";
-import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
-import type { DataFolder } from "../storage/data-folder.js";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
+import type { DataFolder } from "../core/storage/data-folder.js";
 
 /**
  * Raises the data folder to format 2 when the cluster reaches feature level 2. Earlier releases then refuse the folder with a clear message. Each log also

@@ -2,7 +2,7 @@ import { murmur2 } from "../base/algorithms/murmur2.js";
 import { QuireError } from "../base/errors.js";
 import { limits, MIB } from "../base/limits.js";
 import { Compression } from "../base/records/record-batch.js";
-import { bytesBesideValue, keyHash, type RecordCodec, type RecordLayout } from "../broker/formats/record-codec.js";
+import { bytesBesideValue, keyHash, type RecordCodec, type RecordLayout } from "../core/broker/formats/record-codec.js";
 import { DeltaClearing } from "../wire/codecs/delta-clearing.js";
 import { RecordsCursor, RecordsEncoder } from "../wire/codecs/records-codec.js";
 import { codecName, hasNativeZstd, loadCodec } from "../wire/compression/codecs.js";

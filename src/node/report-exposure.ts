@@ -1,6 +1,6 @@
 import type { Logger, Metrics } from "../base/ports.js";
-import { exposureOf } from "../config/exposure.js";
-import type { Config } from "../config/settings.js";
+import { exposureOf } from "../server/config/exposure.js";
+import type { Config } from "../server/config/settings.js";
 
 /** Says in the log and in the metrics if this broker is open to its network. */
 export function reportExposure(config: Config, { logger, metrics }: { readonly logger: Logger; readonly metrics: Metrics }): void {

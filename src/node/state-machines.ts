@@ -1,9 +1,9 @@
 import type { ReplicaSetId } from "../base/ids.js";
-import { installedModules } from "../broker/installed-modules.js";
-import { PartitionState } from "../broker/partition/partition-state.js";
-import type { MetadataMachine } from "../cluster/metadata/metadata-machine.js";
-import type { ReplicaManagerOptions } from "../replica/replica-manager.js";
-import { type ReplicaSetKind, replicaSetKind } from "../replica/replica-set-kind.js";
+import { installedModules } from "../core/broker/installed-modules.js";
+import { PartitionState } from "../core/broker/partition/partition-state.js";
+import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
+import type { ReplicaManagerOptions } from "../core/replica/replica-manager.js";
+import { type ReplicaSetKind, replicaSetKind } from "../core/replica/replica-set-kind.js";
 
 type MachineFor = ReplicaManagerOptions["machineFor"];
 

@@ -1,9 +1,9 @@
 import type { Clock, Metrics } from "../base/ports.js";
-import { PartitionTraffic, type TrafficCounters } from "../broker/partition/partition-traffic.js";
-import type { ClusterView } from "../cluster/view.js";
-import type { BrokerReport } from "../statistics/broker-report.js";
-import type { MadeReport } from "../statistics/broker-reporter.js";
-import { severities } from "../statistics/problems/problem.js";
+import { PartitionTraffic, type TrafficCounters } from "../core/broker/partition/partition-traffic.js";
+import type { ClusterView } from "../core/cluster/view.js";
+import type { BrokerReport } from "../server/statistics/broker-report.js";
+import type { MadeReport } from "../server/statistics/broker-reporter.js";
+import { severities } from "../server/statistics/problems/problem.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 import { addQueueMetrics } from "./queue-metrics.js";
 import { addUploadGauges } from "./upload-gauges.js";

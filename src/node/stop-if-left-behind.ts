@@ -1,5 +1,5 @@
 import { QuireError } from "../base/errors.js";
-import { decodeFoundingRecord } from "../cluster/formation/cluster-membership.js";
+import { decodeFoundingRecord } from "../core/cluster/formation/cluster-membership.js";
 import type { BrokerContext } from "./broker-context.js";
 
 /**

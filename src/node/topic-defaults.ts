@@ -1,6 +1,6 @@
-import type { TopicSettings } from "../cluster/view.js";
-import type { Config } from "../config/settings.js";
-import type { LogSettings } from "../storage/log.js";
+import type { TopicSettings } from "../core/cluster/view.js";
+import type { LogSettings } from "../core/storage/log.js";
+import type { Config } from "../server/config/settings.js";
 
 export const topicDefaultsOf = ({ topics, produce }: Config): TopicSettings => ({
   retentionMs: topics.retentionMs,

@@ -1,7 +1,7 @@
 import { refuse } from "../client/options/option-checks.js";
-import { isListenerAddress, listeners, type ProtocolName } from "../config/listeners.js";
-import { resolve } from "../config/resolve.js";
-import { type Config, flagOf, type SettingName, settingNames } from "../config/settings.js";
+import { isListenerAddress, listeners, type ProtocolName } from "../server/config/listeners.js";
+import { resolve } from "../server/config/resolve.js";
+import { type Config, flagOf, type SettingName, settingNames } from "../server/config/settings.js";
 
 const CLIENT_PORT = 9701;
 const PEER_PORT = 9801;

@@ -4,7 +4,7 @@ import { connectWith } from "../client/connect.js";
 import type { ConnectOptions } from "../client/options/connect-options.js";
 import { refuse } from "../client/options/option-checks.js";
 import type { Quire } from "../client/quire.js";
-import type { Config } from "../config/settings.js";
+import type { Config } from "../server/config/settings.js";
 import { advanceCalendar } from "./advance-calendar.js";
 import { hostOf } from "./broker-configs.js";
 import { durationMs } from "./duration-ms.js";

@@ -1,6 +1,6 @@
 import { QuireError } from "../base/errors.js";
-import type { Config } from "../config/settings.js";
 import { type RunningBroker, startBroker } from "../node/broker.js";
+import type { Config } from "../server/config/settings.js";
 import { MemoryDisk } from "./disk/memory-disk.js";
 import type { SimProcess } from "./kernel/sim-process.js";
 import type { SimNetwork } from "./network/sim-network.js";

@@ -5,10 +5,10 @@
 import type { ChannelOptions, Client, Server, ServerUnaryCall } from "@grpc/grpc-js";
 import type { QuireError } from "../base/errors.js";
 import type { Clock } from "../base/ports.js";
-import type { PortTls } from "../tls/tls-gate.js";
-import type { ProtocolGate } from "../wrong-port/protocol-gate.js";
 import type { ClientTls } from "./channel/client-tls.js";
 import type { StrangerLimits } from "./server/stranger-limits.js";
+import type { PortTls } from "./tls/tls-gate.js";
+import type { ProtocolGate } from "./wrong-port/protocol-gate.js";
 
 export type RpcClient = Pick<Client, "makeUnaryRequest" | "makeServerStreamRequest" | "makeBidiStreamRequest">;
 

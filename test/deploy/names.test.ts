@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { metrics } from "../../src/base/metrics/metrics.js";
-import { severities } from "../../src/statistics/problems/problem.js";
+import { severities } from "../../src/server/statistics/problems/problem.js";
 import { alertRules, recordedNames, ruleExpressions } from "./alert-scenario.js";
 import { dashboardQueries } from "./dashboard.js";
 import { unknownMetrics } from "./metric-names.js";

@@ -4,11 +4,11 @@ import { logIndex } from "../../src/base/ids.js";
 import { noOpMetrics } from "../../src/base/ports.js";
 import { EntryKind } from "../../src/base/records/entry-kind.js";
 import { systemClock } from "../../src/base/system-ports.js";
-import { TailCache } from "../../src/storage/cache/tail-cache.js";
-import { nodeFiles } from "../../src/storage/disk/node-files.js";
-import type { Frame, Log } from "../../src/storage/log.js";
-import { openSegmentedLog } from "../../src/storage/segments/open-segmented-log.js";
-import { OpenSegments } from "../../src/storage/segments/open-segments.js";
+import { TailCache } from "../../src/core/storage/cache/tail-cache.js";
+import { nodeFiles } from "../../src/core/storage/disk/node-files.js";
+import type { Frame, Log } from "../../src/core/storage/log.js";
+import { openSegmentedLog } from "../../src/core/storage/segments/open-segmented-log.js";
+import { OpenSegments } from "../../src/core/storage/segments/open-segments.js";
 import { wallTime } from "../support/wall-time.js";
 
 const READ_BYTES = 4 * 1024 * 1024;

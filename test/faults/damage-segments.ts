@@ -1,10 +1,10 @@
 /** Damages the segments of a stopped broker. */
 import { closeSync, openSync, readdirSync, readSync, statSync, truncateSync, writeSync } from "node:fs";
 import { basename, join } from "node:path";
-import { nodeFiles } from "../../src/storage/disk/node-files.js";
-import { SEGMENT_HEADER_BYTES } from "../../src/storage/segments/segment.js";
-import { walkHeaders } from "../../src/storage/segments/segment-walk.js";
-import type { SeededRandom } from "../consensus/seeded-random.js";
+import { nodeFiles } from "../../src/core/storage/disk/node-files.js";
+import { SEGMENT_HEADER_BYTES } from "../../src/core/storage/segments/segment.js";
+import { walkHeaders } from "../../src/core/storage/segments/segment-walk.js";
+import type { SeededRandom } from "../core/consensus/seeded-random.js";
 
 const FLIPS = 3;
 /**

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { SeededRandom } from "../consensus/seeded-random.js";
+import type { SeededRandom } from "../core/consensus/seeded-random.js";
 import type { Fault } from "./fault.js";
 
 const ONE_IN = 3;

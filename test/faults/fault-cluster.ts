@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { BrokerProcess } from "../../src/local-cluster/broker-process.js";
+import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
 import { cutPower, LoopDisk } from "./loop-disk.js";
 import { type Host, NamespaceNetwork } from "./namespace-network.js";
 

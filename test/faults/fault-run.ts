@@ -1,4 +1,4 @@
-import { SeededRandom } from "../consensus/seeded-random.js";
+import { SeededRandom } from "../core/consensus/seeded-random.js";
 import { compareDisks } from "./compare-disks.js";
 import { ContinuousReader } from "./continuous-reader.js";
 import { pickFault } from "./double-fault.js";

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { ExitCode } from "../../src/cli/command-line/exit-codes.js";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
-import type { SeededRandom } from "../consensus/seeded-random.js";
+import type { SeededRandom } from "../core/consensus/seeded-random.js";
 import { compareReplicas } from "./compare-replicas.js";
 import type { ContinuousReader } from "./continuous-reader.js";
 import type { Fault } from "./fault.js";

@@ -1,4 +1,4 @@
-import type { SeededRandom } from "../consensus/seeded-random.js";
+import type { SeededRandom } from "../core/consensus/seeded-random.js";
 import type { FaultCluster } from "./fault-cluster.js";
 
 /** What some faults need besides namespaces and disks. */

@@ -2,8 +2,8 @@
 import "./memory.js";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PROTOCOL_HEADER } from "../../src/protocols/amqp/codec/frames.js";
-import { ListenerScene } from "../protocols/amqp/connection/listener-scene.js";
+import { PROTOCOL_HEADER } from "../../src/protocols/amqp/listener/codec/frames.js";
+import { ListenerScene } from "../protocols/amqp/listener/connection/listener-scene.js";
 import { methodFrame } from "../support/amqp/raw-client.js";
 import { amqpMethods, amqpPublishes } from "./amqp-targets.js";
 import { drawFrom, mutate } from "./mutator.js";

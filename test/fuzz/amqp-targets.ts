@@ -1,18 +1,18 @@
 /** The parsers of AMQP. */
 
 import { ByteQueue } from "../../src/base/algorithms/byte-queue.js";
-import type { FieldTable } from "../../src/base/amqp/field-table.js";
-import type { MessageProperties } from "../../src/base/amqp/message.js";
-import { encodeTable, readTable } from "../../src/base/amqp/table-codec.js";
 import { QuireError } from "../../src/base/errors.js";
-import { readBodySize, readProperties } from "../../src/protocols/amqp/codec/content-header.js";
-import { FrameReader } from "../../src/protocols/amqp/codec/frame-reader.js";
-import { FrameType } from "../../src/protocols/amqp/codec/frames.js";
-import { readMethod } from "../../src/protocols/amqp/codec/method-codec.js";
-import { METHODS, type MethodKind } from "../../src/protocols/amqp/codec/methods.js";
-import { AmqpException } from "../../src/protocols/amqp/reply-codes.js";
-import { packMessage } from "../../src/routing/amqp/temporary/queue/packed-message.js";
-import { FrameReader as RelayReader, writeFrame } from "../../src/routing/amqp/temporary/relay/frames.js";
+import { readBodySize, readProperties } from "../../src/protocols/amqp/listener/codec/content-header.js";
+import { FrameReader } from "../../src/protocols/amqp/listener/codec/frame-reader.js";
+import { FrameType } from "../../src/protocols/amqp/listener/codec/frames.js";
+import { readMethod } from "../../src/protocols/amqp/listener/codec/method-codec.js";
+import { METHODS, type MethodKind } from "../../src/protocols/amqp/listener/codec/methods.js";
+import { AmqpException } from "../../src/protocols/amqp/listener/reply-codes.js";
+import type { FieldTable } from "../../src/protocols/amqp/model/field-table.js";
+import type { MessageProperties } from "../../src/protocols/amqp/model/message.js";
+import { encodeTable, readTable } from "../../src/protocols/amqp/model/table-codec.js";
+import { packMessage } from "../../src/protocols/amqp/service/temporary/queue/packed-message.js";
+import { FrameReader as RelayReader, writeFrame } from "../../src/protocols/amqp/service/temporary/relay/frames.js";
 import { encoded, methodFrame, methodOf } from "../support/amqp/raw-client.js";
 import type { Target } from "./target.js";
 

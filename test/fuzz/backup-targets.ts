@@ -1,11 +1,11 @@
 /** The parsers for the files of a backup. A chunk is decoded only if it matches the checksum in its manifest. */
 
-import { decodeDocument, encodeDocument } from "../../src/backup/document.js";
-import { decodeCursor, encodeCursor } from "../../src/broker/backup/details/details-cursor.js";
-import { decodeDetails, encodeDetails } from "../../src/broker/backup/details/details-page.js";
-import { decodeHalfPage } from "../../src/broker/backup/half-captures.js";
-import { checkPage } from "../../src/broker/mqtt/sessions/backup/saved-rows.js";
+import { decodeCursor, encodeCursor } from "../../src/core/broker/backup/details/details-cursor.js";
+import { decodeDetails, encodeDetails } from "../../src/core/broker/backup/details/details-page.js";
 import { recordCodec } from "../../src/node/record-codec.js";
+import { checkPage } from "../../src/protocols/mqtt/state/sessions/backup/saved-rows.js";
+import { decodeHalfPage } from "../../src/protocols/rocketmq/state/half-captures.js";
+import { decodeDocument, encodeDocument } from "../../src/tools/backup/document.js";
 import { halfMessage } from "../support/half-message.js";
 import { DETAILS, POSTPONEMENTS } from "../support/job-details.js";
 import { SAVED_ROWS } from "../support/mqtt/saved-rows.js";

@@ -1,7 +1,7 @@
 /** The parsers for filters, and the matcher that reads encoded records. */
 import { compileFilter } from "../../src/base/filters/compile-filter.js";
-import { filterOf } from "../../src/protocols/rocketmq/filter.js";
-import { FilterType } from "../../src/protocols/rocketmq/messages.js";
+import { filterOf } from "../../src/protocols/rocketmq/listener/filter.js";
+import { FilterType } from "../../src/protocols/rocketmq/listener/messages.js";
 import { encoded, matchesBody } from "../base/filters/records.js";
 import type { Target } from "./target.js";
 

@@ -1,11 +1,11 @@
 /** The parsers of Kafka's record batches, and the conversion of Quire's records to them. */
 import { systemClock } from "../../src/base/system-ports.js";
-import { FromMessageSets } from "../../src/protocols/kafka/message-sets/from-message-sets.js";
-import { offerKafkaBatch } from "../../src/protocols/kafka/records/offer-kafka-batch.js";
-import { RecordsToKafka } from "../../src/protocols/kafka/records/records-to-kafka.js";
+import { FromMessageSets } from "../../src/protocols/kafka/listener/message-sets/from-message-sets.js";
+import { offerKafkaBatch } from "../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
+import { RecordsToKafka } from "../../src/protocols/kafka/listener/records/records-to-kafka.js";
 import { kafkaToRecords, plainKafkaToRecords } from "../../src/wire/kafka-batches/kafka-to-records.js";
-import { messageSet, resealedMessage } from "../protocols/kafka/message-sets/message-set.js";
-import { kafkaRecords } from "../protocols/kafka/records/record-arbitraries.js";
+import { messageSet, resealedMessage } from "../protocols/kafka/listener/message-sets/message-set.js";
+import { kafkaRecords } from "../protocols/kafka/listener/records/record-arbitraries.js";
 import { kafkaBatch, type Packing, resealed } from "../support/kafka-records.js";
 import { samples, type Target } from "./target.js";
 

@@ -1,8 +1,5 @@
 /** The parsers of Kafka's protocol. */
 import fc from "fast-check";
-import { assignedPartitions, subscribedTopics } from "../../src/broker/kafka-groups/classic/consumer-bytes.js";
-import { committedBatches } from "../../src/protocols/kafka/client/committed-batches.js";
-import { toCopiedBatches } from "../../src/protocols/kafka/client/to-copied-batches.js";
 import {
   encodeRequest,
   encodeResponse,
@@ -12,7 +9,10 @@ import {
   readResponseBody,
 } from "../../src/protocols/kafka/protocol/headers.js";
 import { KafkaReader } from "../../src/protocols/kafka/protocol/reader.js";
-import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../protocols/kafka/consumer-protocol.js";
+import { assignedPartitions, subscribedTopics } from "../../src/protocols/kafka/state/groups/classic/consumer-bytes.js";
+import { committedBatches } from "../../src/protocols/kafka/tools/wire-client/committed-batches.js";
+import { toCopiedBatches } from "../../src/protocols/kafka/tools/wire-client/to-copied-batches.js";
+import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../protocols/kafka/listener/consumer-protocol.js";
 import { ALL_CODECS } from "../protocols/kafka/protocol/generated/all-codecs.js";
 import { messageOf, versionsOf } from "../protocols/kafka/protocol/messages.js";
 import { kafkaBatch, kafkaRecord, resealed } from "../support/kafka-records.js";

@@ -3,19 +3,19 @@
 import { crc32 } from "../../src/base/algorithms/crc32.js";
 import { nodeId, offset, replicaId, replicaSetId } from "../../src/base/ids.js";
 import { decodeFrames, frameBytes, writeFrame } from "../../src/base/records/frame-codec.js";
-import { decodeFragments, type Fragment, FragmentTableWriter } from "../../src/broker/compaction/fragments.js";
-import { decodeStep, encodeStep } from "../../src/broker/compaction/pass-steps.js";
-import { encodeOrigins, readOrigins } from "../../src/broker/copies/state/copy-state.js";
-import { ByteReader } from "../../src/broker/formats/bytes.js";
-import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../../src/broker/formats/job-index.js";
-import { decodeMergedIndex, encodeMergedIndex } from "../../src/broker/formats/merged-index.js";
-import { decodeTrimEntry, encodeTrimEntry } from "../../src/broker/formats/trim-entry.js";
-import { decodeGroupOffsetsEntry, encodeGroupOffsetsEntry } from "../../src/broker/group-offsets/group-offsets-entry.js";
-import { decodeProducersEntry, encodeProducersEntry } from "../../src/broker/producers/producers-entry.js";
-import { decodeCarriedRecords, encodeCarried } from "../../src/broker/queues/state/carried-entry.js";
-import * as queueSteps from "../../src/broker/queues/state/queue-steps.js";
-import * as transactionSteps from "../../src/broker/transactions/steps-codec.js";
-import { decodeConfiguration, encodeConfiguration } from "../../src/replica/configuration-codec.js";
+import { decodeFragments, type Fragment, FragmentTableWriter } from "../../src/core/broker/compaction/fragments.js";
+import { decodeStep, encodeStep } from "../../src/core/broker/compaction/pass-steps.js";
+import { encodeOrigins, readOrigins } from "../../src/core/broker/copies/state/copy-state.js";
+import { ByteReader } from "../../src/core/broker/formats/bytes.js";
+import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../../src/core/broker/formats/job-index.js";
+import { decodeMergedIndex, encodeMergedIndex } from "../../src/core/broker/formats/merged-index.js";
+import { decodeTrimEntry, encodeTrimEntry } from "../../src/core/broker/formats/trim-entry.js";
+import { decodeGroupOffsetsEntry, encodeGroupOffsetsEntry } from "../../src/core/broker/group-offsets/group-offsets-entry.js";
+import { decodeProducersEntry, encodeProducersEntry } from "../../src/core/broker/producers/producers-entry.js";
+import { decodeCarriedRecords, encodeCarried } from "../../src/core/broker/queues/state/carried-entry.js";
+import * as queueSteps from "../../src/core/broker/queues/state/queue-steps.js";
+import * as transactionSteps from "../../src/core/broker/transactions/steps-codec.js";
+import { decodeConfiguration, encodeConfiguration } from "../../src/core/replica/configuration-codec.js";
 import {
   decodeFileHeader,
   encodeFileHeader,
@@ -24,7 +24,7 @@ import {
   PART_BYTES,
   readFrames,
   readGroup,
-} from "../../src/storage/journal/journal-codec.js";
+} from "../../src/core/storage/journal/journal-codec.js";
 import { frames } from "../support/frames.js";
 import type { Target } from "./target.js";
 

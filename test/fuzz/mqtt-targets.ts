@@ -1,7 +1,7 @@
 /** The parser of MQTT's packets. */
 import { QuireError } from "../../src/base/errors.js";
-import { MqttRefusal } from "../../src/protocols/mqtt/reason-codes.js";
-import { conversation, readAll } from "../protocols/mqtt/codec/client-packets.js";
+import { MqttRefusal } from "../../src/protocols/mqtt/listener/reason-codes.js";
+import { conversation, readAll } from "../protocols/mqtt/listener/codec/client-packets.js";
 import type { Target } from "./target.js";
 
 function target(name: string, valid: readonly Buffer[], before: readonly Buffer[]): Target {

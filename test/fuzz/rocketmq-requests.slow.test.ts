@@ -12,7 +12,7 @@ import {
   messagingService,
   protoTimeOf,
   type Status,
-} from "../../src/protocols/rocketmq/messages.js";
+} from "../../src/protocols/rocketmq/listener/messages.js";
 import { codeOf, type RawClient } from "../support/rocketmq/raw-client.js";
 import { startRocketmqCluster } from "../support/rocketmq/rocketmq-cluster.js";
 import { type Draw, drawFrom, mutate, pick } from "./mutator.js";

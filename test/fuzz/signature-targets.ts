@@ -1,6 +1,6 @@
 /** The parser for the login of a RocketMQ call. The input has the headers `x-mq-date-time` and `authorization`, each on a line. */
 import { Metadata } from "@grpc/grpc-js";
-import { secretOf } from "../../src/protocols/rocketmq/credentials.js";
+import { secretOf } from "../../src/protocols/rocketmq/listener/credentials.js";
 import { signedHeaders } from "../support/rocketmq/signed-headers.js";
 import type { Target } from "./target.js";
 

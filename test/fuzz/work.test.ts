@@ -18,7 +18,7 @@ const { kafkaTargets } = await import("./kafka-targets.js");
 const { logTargets } = await import("./log-targets.js");
 const { mqttTargets } = await import("./mqtt-targets.js");
 const { wireTargets } = await import("./wire-targets.js");
-const { GROUP_MAGIC_BYTES, readGroup } = await import("../../src/storage/journal/journal-codec.js");
+const { GROUP_MAGIC_BYTES, readGroup } = await import("../../src/core/storage/journal/journal-codec.js");
 
 const INPUT_BYTES = 16_384;
 const INPUTS_PER_SEED = 6;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { startJava } from "../support/outside-clients/start-java.js";
 import { assertSame } from "./pipeline.js";
 import { commitProgress, GroupProgress } from "./progress.js";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import kafkajs from "kafkajs";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { startJava } from "../support/outside-clients/start-java.js";
 import { runQuire } from "../support/run-quire.js";
 import { WAIT_MS_MAX } from "../support/until.js";

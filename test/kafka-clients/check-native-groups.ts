@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { fetchGroupOffsets } from "../../src/protocols/kafka/client/group-offsets.js";
+import { fetchGroupOffsets } from "../../src/protocols/kafka/tools/wire-client/group-offsets.js";
 import { startTools } from "./java.js";
 import { stageTest } from "./stage.js";
 

@@ -9,10 +9,10 @@
  */
 import assert from "node:assert/strict";
 import type { ReceivedRecord } from "../../src/client/index.js";
-import { FetchClient } from "../../src/protocols/kafka/client/generated/fetch.js";
-import { OffsetFetchClient } from "../../src/protocols/kafka/client/generated/offset-fetch.js";
-import { KafkaConnection } from "../../src/protocols/kafka/client/kafka-connection.js";
 import type { ClientCodec } from "../../src/protocols/kafka/protocol/api-codec.js";
+import { FetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
+import { OffsetFetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/offset-fetch.js";
+import { KafkaConnection } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
 import type { Program } from "../support/outside-clients/program.js";
 import { commitProgress, GroupProgress, recordProgress } from "./progress.js";
 import { PARTITIONS, type Stage } from "./stage.js";

@@ -1,6 +1,6 @@
 /** The ways to see how far a client has come in a topic. */
 import assert from "node:assert/strict";
-import { fetchGroupOffsets } from "../../src/protocols/kafka/client/group-offsets.js";
+import { fetchGroupOffsets } from "../../src/protocols/kafka/tools/wire-client/group-offsets.js";
 import type { Progress, Stage } from "./stage.js";
 
 /** A partition and an offset, which further numbers may follow. */

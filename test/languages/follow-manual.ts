@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
 import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { InProcessCluster } from "../support/in-process-cluster.js";
 import { protoRoot } from "../support/load-proto.js";
 import { withSecuredCluster } from "../support/with-secured-cluster.js";

@@ -1,6 +1,6 @@
 /** The scenario of all clients. The README of this folder describes it. */
 import { splitAddress } from "../../src/base/address.js";
-import { DEFAULT_MQTT_TOPIC } from "../../src/base/mqtt/mapping.js";
+import { DEFAULT_MQTT_TOPIC } from "../../src/protocols/mqtt/model/mapping.js";
 import { ClientStage, stageTests } from "../support/outside-clients/client-stage.js";
 import type { Program } from "../support/outside-clients/program.js";
 import { TcpProxy } from "../support/tcp-proxy.js";

@@ -5,7 +5,7 @@ import { credentials } from "@grpc/grpc-js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { refusal } from "../support/refusals.js";
 import { Stubs } from "../support/stubs.js";
-import { foreign, ours } from "../tls/tls-fixture.js";
+import { foreign, ours } from "../wire/tls/tls-fixture.js";
 
 test("a device has only the role of its fleet, also in forwarded calls, until it is locked out", async (context) => {
   await using cluster = await InProcessCluster.start({

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
-import { resolve } from "../../src/config/resolve.js";
 import { startBroker } from "../../src/node/broker.js";
 import { systemPorts } from "../../src/node/broker-ports.js";
 import { explainDiskFailure } from "../../src/node/disk-failure.js";
+import { resolve } from "../../src/server/config/resolve.js";
 import { FaultyFiles, type Operation } from "../support/faulty-files.js";
 import { MemoryStore } from "../support/memory-store.js";
 

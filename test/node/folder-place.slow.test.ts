@@ -5,12 +5,12 @@ import path from "node:path";
 import { type TestContext, test } from "node:test";
 import { silentLogger } from "../../src/base/ports.js";
 import { connect, type Quire } from "../../src/client/index.js";
-import { resolve } from "../../src/config/resolve.js";
+import { nodeFiles } from "../../src/core/storage/disk/node-files.js";
+import { TimeFile } from "../../src/core/storage/time-file.js";
 import { startBroker } from "../../src/node/broker.js";
 import { type BrokerPorts, systemPorts } from "../../src/node/broker-ports.js";
 import { folderMark, notePlace } from "../../src/node/folder-place.js";
-import { nodeFiles } from "../../src/storage/disk/node-files.js";
-import { TimeFile } from "../../src/storage/time-file.js";
+import { resolve } from "../../src/server/config/resolve.js";
 import { MemoryTierStore } from "../support/memory-tier-store.js";
 import { until } from "../support/until.js";
 

@@ -3,9 +3,9 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { type TestContext, test } from "node:test";
-import { resolve } from "../../src/config/resolve.js";
 import { startBroker } from "../../src/node/broker.js";
 import { systemPorts } from "../../src/node/broker-ports.js";
+import { resolve } from "../../src/server/config/resolve.js";
 import { MemoryMetrics } from "../support/memory-metrics.js";
 import { Stubs, until } from "../support/stubs.js";
 

@@ -4,9 +4,9 @@ import os from "node:os";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
-import { resolve } from "../../src/config/resolve.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
 import { type RunningBroker, startBroker } from "../../src/node/broker.js";
+import { resolve } from "../../src/server/config/resolve.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { WAIT_MS_MAX } from "../support/until.js";
 
 /** Brokers in this process whose peer addresses change. Each start uses the addresses of that moment as its configuration. */

@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { nodeId } from "../../src/base/ids.js";
 import { type Logger, silentLogger } from "../../src/base/ports.js";
-import { resolve } from "../../src/config/resolve.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { nodeFiles } from "../../src/core/storage/disk/node-files.js";
+import { writeIdentity } from "../../src/core/storage/identity.js";
 import { startBroker } from "../../src/node/broker.js";
-import { nodeFiles } from "../../src/storage/disk/node-files.js";
-import { writeIdentity } from "../../src/storage/identity.js";
+import { resolve } from "../../src/server/config/resolve.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 
 test("an emptied first broker creates no cluster while a further broker of its machine belongs to one", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-machine-"));

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { systemClock } from "../../src/base/system-ports.js";
-import { TrafficCounters } from "../../src/broker/partition/partition-traffic.js";
+import { TrafficCounters } from "../../src/core/broker/partition/partition-traffic.js";
 import { addStatisticsGauges } from "../../src/node/statistics-gauges.js";
-import { BrokerMetrics } from "../../src/observe/broker-metrics.js";
-import type { GroupReport } from "../../src/statistics/broker-report.js";
-import type { MadeReport } from "../../src/statistics/broker-reporter.js";
-import type { PartitionLag } from "../../src/statistics/group-lags.js";
+import { BrokerMetrics } from "../../src/server/observe/broker-metrics.js";
+import type { GroupReport } from "../../src/server/statistics/broker-report.js";
+import type { MadeReport } from "../../src/server/statistics/broker-reporter.js";
+import type { PartitionLag } from "../../src/server/statistics/group-lags.js";
 import { FakeView } from "../support/fake-view.js";
 
 type Measured = Partial<Pick<MadeReport, "kafkaLags">> & { readonly groups: readonly GroupReport[]; readonly partitions: readonly PartitionLag[] };

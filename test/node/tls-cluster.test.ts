@@ -8,13 +8,13 @@ import { connect as connectSocket, createSecureContext } from "node:tls";
 import type { Logger } from "../../src/base/ports.js";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
 import { connect, type Quire } from "../../src/client/index.js";
-import { resolve } from "../../src/config/resolve.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
 import { type RunningBroker, startBroker } from "../../src/node/broker.js";
+import { resolve } from "../../src/server/config/resolve.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { type CertificateFiles, makeCertificates } from "../support/certificates.js";
 import { MemoryMetrics } from "../support/memory-metrics.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
-import { connectTls, HTTP2_PREFACE, read } from "../tls/tls-fixture.js";
+import { connectTls, HTTP2_PREFACE, read } from "../wire/tls/tls-fixture.js";
 
 const brokers = new Map<number, RunningBroker>();
 const folder = mkdtempSync(join(tmpdir(), "quire-tls-"));

@@ -1,7 +1,7 @@
 /** Wrappers for the test helpers of releases. The modules that `released-project.ts` writes import them. */
 import assert from "node:assert/strict";
 import type { connectWith, systemClientPorts } from "../../src/client/connect.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import type { ClusterOptions } from "../support/in-process-cluster.js";
 import { TurnClock } from "../support/turn-clock.js";
 

@@ -9,7 +9,7 @@ import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import kafkajs from "kafkajs";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { freePortBase } from "../support/dev-ports.js";
 import { temporaryFolder } from "../support/direct-files.js";
 import { PACKINGS } from "../support/kafka-records.js";

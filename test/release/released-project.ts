@@ -9,7 +9,7 @@ type Replacements = Readonly<Record<string, string>>;
 
 const ADAPTERS = JSON.stringify(new URL("adapters.js", import.meta.url));
 const END_WITH_PARENT = JSON.stringify(new URL("end-with-parent-program.js", import.meta.url));
-const FREE_PORTS = JSON.stringify(new URL("../../src/local-cluster/free-ports.js", import.meta.url));
+const FREE_PORTS = JSON.stringify(new URL("../../src/tools/local-cluster/free-ports.js", import.meta.url));
 const UNTIL = JSON.stringify(new URL("../support/until.js", import.meta.url));
 
 /** The modules through which the tests of all releases reach the product. */

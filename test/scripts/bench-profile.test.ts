@@ -57,8 +57,8 @@ test("positions in the broker's bundle, in modules and in packages map to their 
     .split("\n")
     .findIndex((line) => line.startsWith("function checkBatch("));
   const fileOf = (url: string): string => sources.frameOf({ url, lineNumber, functionName: "f" }).file;
-  assert.equal(fileOf(bundle.href), "broker/write/check-batch.ts");
-  assert.equal(fileOf("file:///q/dist/src/bench/probes/probe-program.js?port=1"), "bench/probes/probe-program.ts");
+  assert.equal(fileOf(bundle.href), "core/broker/write/check-batch.ts");
+  assert.equal(fileOf("file:///q/dist/src/tools/bench/probes/probe-program.js?port=1"), "tools/bench/probes/probe-program.ts");
   assert.equal(fileOf("/q/node_modules/@grpc/grpc-js/build/src/server.js"), "npm:@grpc/grpc-js/server.js");
 });
 
@@ -76,7 +76,7 @@ function timeOf(cpuSeconds: number, threads: readonly ThreadTime[]): Recordings[
     children,
     callFrame: { functionName, url, scriptId: "0", lineNumber: 0, columnNumber: 0 },
   });
-  const check = node(2, "checkBatch", 100, "file:///q/dist/src/broker/write/check-batch.js", [3]);
+  const check = node(2, "checkBatch", 100, "file:///q/dist/src/core/broker/write/check-batch.js", [3]);
   const nodes = [node(1, "(root)", 0, "", [2, 4, 5]), check, node(3, "crc32", 200), node(4, "(garbage collector)", 100), node(5, "(idle)", 600)];
   return { profile: { nodes }, intervalSeconds: 0.001, cpuSeconds, threads };
 }

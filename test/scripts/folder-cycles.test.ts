@@ -40,7 +40,7 @@ test("the folders of the client have no cycle", () => {
 
 test("the folders of the broker have no cycle, except among its modules", () => {
   const rungOf = (file: string): string => (MODULES.test(file) ? "the modules" : folderOf(file));
-  assert.deepEqual(importsInCycles(sourcesIn("src/broker"), rungOf), []);
+  assert.deepEqual(importsInCycles(sourcesIn("src/core/broker"), rungOf), []);
 });
 
 test("a cycle through the root is found, unless it is closed by an import of types", () => {

@@ -87,7 +87,7 @@ test("a test that never ends fails the run, whether or not it keeps its process 
 });
 
 test("groups stay within a folder, have even sizes, and follow the slow files", () => {
-  const broker = Array.from({ length: 50 }, (_, at) => `test/broker/${100 + at}.test.ts`);
+  const broker = Array.from({ length: 50 }, (_, at) => `test/core/broker/${100 + at}.test.ts`);
   const groups = groupsOf(["test/system/b.test.ts", "test/broker/a.slow.test.ts", ...broker, "test/base/a.test.ts"]);
   assert.deepEqual(
     groups.map(({ length }) => length),

@@ -1,5 +1,5 @@
 import { plainHeader, type RecordBatchHeader } from "../../src/base/records/record-batch.js";
-import type { OfferedBatch } from "../../src/broker/data-plane-port.js";
+import type { OfferedBatch } from "../../src/core/broker/data-plane-port.js";
 import { RecordsEncoder } from "../../src/wire/codecs/records-codec.js";
 
 export const BASE_TIMESTAMP_MS = 1_700_000_000_000;

@@ -1,6 +1,6 @@
-import type { AccessAdmin, AccessChange, AccessCommand } from "../../src/cluster/access-info.js";
-import { LocalAccess } from "../../src/cluster/local-access.js";
-import { Access } from "../../src/cluster/metadata/access.js";
+import type { AccessAdmin, AccessChange, AccessCommand } from "../../src/core/cluster/access-info.js";
+import { LocalAccess } from "../../src/core/cluster/local-access.js";
+import { Access } from "../../src/core/cluster/metadata/access.js";
 
 /** Users, rules and quotas that a test changes with `apply`, without a replicated log. Watchers are called at once. */
 export class FakeAccess extends LocalAccess implements AccessAdmin {

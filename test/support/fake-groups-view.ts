@@ -1,6 +1,6 @@
 import { nodeId, type ReplicaSetId } from "../../src/base/ids.js";
-import type { GroupChange, GroupInfo, GroupMemberInfo, GroupOwner, GroupsAdmin, GroupsView, GroupVersion } from "../../src/cluster/group-info.js";
-import { applyGroupChange } from "../../src/cluster/metadata/group-change.js";
+import type { GroupChange, GroupInfo, GroupMemberInfo, GroupOwner, GroupsAdmin, GroupsView, GroupVersion } from "../../src/core/cluster/group-info.js";
+import { applyGroupChange } from "../../src/core/cluster/metadata/group-change.js";
 
 const memberOf = (memberId: string): GroupMemberInfo => ({
   memberId,

@@ -1,12 +1,12 @@
 import type { AccessRule, Quota } from "../../src/base/access/access.js";
 import { QuireError } from "../../src/base/errors.js";
 import type { Clock } from "../../src/base/ports.js";
-import { type AuditEvent, changeEvent } from "../../src/security/audit.js";
-import { Authorizer } from "../../src/security/authorizer.js";
-import { callQuota } from "../../src/security/quotas/call-quota.js";
-import type { Usage } from "../../src/security/quotas/meter.js";
-import { Quotas } from "../../src/security/quotas/quotas.js";
-import type { SessionCall } from "../../src/security/session-call.js";
+import { type AuditEvent, changeEvent } from "../../src/server/security/audit.js";
+import { Authorizer } from "../../src/server/security/authorizer.js";
+import { callQuota } from "../../src/server/security/quotas/call-quota.js";
+import type { Usage } from "../../src/server/security/quotas/meter.js";
+import { Quotas } from "../../src/server/security/quotas/quotas.js";
+import type { SessionCall } from "../../src/server/security/session-call.js";
 import { FakeAccess } from "./fake-access.js";
 import { FakeClock } from "./fake-clock.js";
 import { MemoryMetrics } from "./memory-metrics.js";

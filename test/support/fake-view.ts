@@ -1,10 +1,10 @@
 import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { type NodeId, nodeId, type ReplicaSetId, replicaId, replicaSetId, term } from "../../src/base/ids.js";
 import { MIB } from "../../src/base/limits.js";
-import { LocalAmqp } from "../../src/cluster/local-amqp.js";
-import { AmqpObjects } from "../../src/cluster/metadata/amqp/amqp-objects.js";
-import { MQTT_UNUSED } from "../../src/cluster/mqtt-info.js";
-import type { BrokerInfo, ClusterView, PartitionInfo, PartitionLeader, TopicInfo, TopicPartition, ViewChange } from "../../src/cluster/view.js";
+import type { BrokerInfo, ClusterView, PartitionInfo, PartitionLeader, TopicInfo, TopicPartition, ViewChange } from "../../src/core/cluster/view.js";
+import { AmqpObjects } from "../../src/protocols/amqp/state/amqp-objects.js";
+import { LocalAmqp } from "../../src/protocols/amqp/state/local-amqp.js";
+import { MQTT_UNUSED } from "../../src/protocols/mqtt/state/mappings/mqtt-info.js";
 import { FakeAccess } from "./fake-access.js";
 
 export const brokerAt = (id: number, address: string): BrokerInfo => ({

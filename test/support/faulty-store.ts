@@ -1,6 +1,6 @@
 import type { LogIndex, ReplicaSetId } from "../../src/base/ids.js";
-import type { HardState } from "../../src/consensus/types.js";
-import type { ReplicaRecord, ReplicaStore, Snapshot } from "../../src/storage/replica-store.js";
+import type { HardState } from "../../src/core/consensus/types.js";
+import type { ReplicaRecord, ReplicaStore, Snapshot } from "../../src/core/storage/replica-store.js";
 import type { MemoryStore } from "./memory-store.js";
 
 /**

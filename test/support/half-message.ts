@@ -1,4 +1,4 @@
-import type { HalfMessage } from "../../src/broker/half-messages/half-messages-port.js";
+import type { HalfMessage } from "../../src/protocols/rocketmq/state/half-messages-port.js";
 import { batchOf } from "./batches.js";
 
 const record = batchOf(["body"]).body.toString("base64");

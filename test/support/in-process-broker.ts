@@ -4,10 +4,10 @@ import { QuireError } from "../../src/base/errors.js";
 import { holdProcess } from "../../src/base/system-ports.js";
 import { type ServerConsole, startServerConsole } from "../../src/cli/local/server-console.js";
 import { resolveBrokerSettings } from "../../src/cli/options/broker-settings.js";
-import { flagOf, settingNames } from "../../src/config/settings.js";
 import type { RunningBroker } from "../../src/node/broker.js";
 import { startBroker } from "../../src/node/broker-bundle.js";
-import { createLogger } from "../../src/observe/logger.js";
+import { flagOf, settingNames } from "../../src/server/config/settings.js";
+import { createLogger } from "../../src/server/observe/logger.js";
 
 const FLAGS = Object.fromEntries(["config", ...settingNames.map(flagOf)].map((flag) => [flag, { type: "string" as const }]));
 

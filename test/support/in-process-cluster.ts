@@ -4,7 +4,7 @@ import os from "node:os";
 import path from "node:path";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
 import { type ConnectOptions, connect, type Quire } from "../../src/client/index.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { InProcessBroker, type LogLine } from "./in-process-broker.js";
 import { WAIT_MS_MAX } from "./until.js";
 

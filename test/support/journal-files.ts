@@ -1,8 +1,8 @@
 /** Journal files that are written by a test instead of a journal. */
 import type { Frame } from "../../src/base/records/frame.js";
-import { writeFile } from "../../src/storage/files.js";
-import { encodeFileHeader, encodeGroup, type JournalFileHeader, type JournalPart } from "../../src/storage/journal/journal-codec.js";
-import { journalName } from "../../src/storage/journal/journal-list.js";
+import { writeFile } from "../../src/core/storage/files.js";
+import { encodeFileHeader, encodeGroup, type JournalFileHeader, type JournalPart } from "../../src/core/storage/journal/journal-codec.js";
+import { journalName } from "../../src/core/storage/journal/journal-list.js";
 import type { FaultyFiles } from "./faulty-files.js";
 import { JOURNAL_FOLDER, recordOf } from "./journal-disk.js";
 

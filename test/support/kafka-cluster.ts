@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Quire } from "../../src/client/index.js";
-import { MetadataClient } from "../../src/protocols/kafka/client/generated/metadata.js";
-import { KafkaConnection, type KafkaConnectionOptions } from "../../src/protocols/kafka/client/kafka-connection.js";
+import { MetadataClient } from "../../src/protocols/kafka/tools/wire-client/generated/metadata.js";
+import { KafkaConnection, type KafkaConnectionOptions } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
 import { TestCluster } from "../system/test-cluster.js";
 import { type ClusterOptions, InProcessCluster } from "./in-process-cluster.js";
 import { until, WAIT_MS_MAX } from "./until.js";

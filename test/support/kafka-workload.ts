@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { QuireError } from "../../src/base/errors.js";
-import { FetchClient } from "../../src/protocols/kafka/client/generated/fetch.js";
-import { InitProducerIdClient } from "../../src/protocols/kafka/client/generated/init-producer-id.js";
-import { ProduceClient } from "../../src/protocols/kafka/client/generated/produce.js";
-import { commitGroupOffsets, fetchGroupOffsets } from "../../src/protocols/kafka/client/group-offsets.js";
-import type { KafkaAccess } from "../../src/protocols/kafka/client/kafka-brokers.js";
-import { KafkaCluster, type KafkaPartition } from "../../src/protocols/kafka/client/kafka-cluster.js";
-import { succeeded } from "../../src/protocols/kafka/client/kafka-error.js";
+import { FetchClient } from "../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
+import { InitProducerIdClient } from "../../src/protocols/kafka/tools/wire-client/generated/init-producer-id.js";
+import { ProduceClient } from "../../src/protocols/kafka/tools/wire-client/generated/produce.js";
+import { commitGroupOffsets, fetchGroupOffsets } from "../../src/protocols/kafka/tools/wire-client/group-offsets.js";
+import type { KafkaAccess } from "../../src/protocols/kafka/tools/wire-client/kafka-brokers.js";
+import { KafkaCluster, type KafkaPartition } from "../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
+import { succeeded } from "../../src/protocols/kafka/tools/wire-client/kafka-error.js";
 import { kafkaBatch, kafkaRecord, recordsOfKafkaBatch } from "./kafka-records.js";
 
 const TIMEOUT_MS = 2_000;

@@ -1,7 +1,7 @@
 import type { LogIndex, ReplicaId, ReplicaSetId } from "../../src/base/ids.js";
 import { term } from "../../src/base/ids.js";
-import type { HardState } from "../../src/consensus/types.js";
-import type { ReplicaRecord, ReplicaStore, Snapshot } from "../../src/storage/replica-store.js";
+import type { HardState } from "../../src/core/consensus/types.js";
+import type { ReplicaRecord, ReplicaStore, Snapshot } from "../../src/core/storage/replica-store.js";
 
 /** The replica store in memory. It outlives the replicas of a test, as a disk does. */
 export class MemoryStore implements ReplicaStore {

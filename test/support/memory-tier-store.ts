@@ -2,7 +2,7 @@ import { QuireError } from "../../src/base/errors.js";
 import type { Clock } from "../../src/base/ports.js";
 import { StoreFull } from "../../src/base/store-failures.js";
 import { delay } from "../../src/base/waiting.js";
-import type { TierStore } from "../../src/broker/tiers/tiers-port.js";
+import type { TierStore } from "../../src/core/broker/tiers/tiers-port.js";
 
 type Verb = "put" | "get" | "list" | "delete";
 

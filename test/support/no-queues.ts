@@ -1,12 +1,12 @@
 import { silentLogger } from "../../src/base/ports.js";
 import { systemRandom } from "../../src/base/system-ports.js";
-import type { QueueOptions } from "../../src/broker/queues/queue-services.js";
-import type { TransactionOptions } from "../../src/broker/transactions/transaction-services.js";
-import type { AmqpAdmin } from "../../src/cluster/amqp-info.js";
-import { Queues } from "../../src/cluster/metadata/queues.js";
-import type { QueuesAdmin } from "../../src/cluster/queue-info.js";
+import type { QueueOptions } from "../../src/core/broker/queues/queue-services.js";
+import type { TransactionOptions } from "../../src/core/broker/transactions/transaction-services.js";
+import { Queues } from "../../src/core/cluster/metadata/queues.js";
+import type { QueuesAdmin } from "../../src/core/cluster/queue-info.js";
 import { recordCodec } from "../../src/node/record-codec.js";
-import type { OpenWorkChannel } from "../../src/routing/streams/work/work-channel.js";
+import type { AmqpAdmin } from "../../src/protocols/amqp/state/amqp-info.js";
+import type { OpenWorkChannel } from "../../src/server/routing/streams/work/work-channel.js";
 
 const none = new Queues();
 const unused = (): never => {

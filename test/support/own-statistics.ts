@@ -1,16 +1,16 @@
 import { systemClock } from "../../src/base/system-ports.js";
-import type { LocalDataPlane } from "../../src/broker/data-plane.js";
-import { reportOf } from "../../src/broker/queues/queue-report.js";
-import type { GroupsView } from "../../src/cluster/group-info.js";
-import { BrokerReporter } from "../../src/statistics/broker-reporter.js";
-import { FollowerDelays } from "../../src/statistics/follower-delays.js";
-import { GroupLags } from "../../src/statistics/group-lags.js";
-import { IncompleteReplicas } from "../../src/statistics/incomplete-replicas.js";
-import { QueueMeter } from "../../src/statistics/queue-meter.js";
-import { RecentDurations } from "../../src/statistics/recent-durations.js";
-import { ResourceMeter } from "../../src/statistics/resource-meter.js";
-import { Statistics } from "../../src/statistics/statistics.js";
-import { TrafficRates } from "../../src/statistics/traffic-rates.js";
+import type { LocalDataPlane } from "../../src/core/broker/data-plane.js";
+import { reportOf } from "../../src/core/broker/queues/queue-report.js";
+import type { GroupsView } from "../../src/core/cluster/group-info.js";
+import { BrokerReporter } from "../../src/server/statistics/broker-reporter.js";
+import { FollowerDelays } from "../../src/server/statistics/follower-delays.js";
+import { GroupLags } from "../../src/server/statistics/group-lags.js";
+import { IncompleteReplicas } from "../../src/server/statistics/incomplete-replicas.js";
+import { QueueMeter } from "../../src/server/statistics/queue-meter.js";
+import { RecentDurations } from "../../src/server/statistics/recent-durations.js";
+import { ResourceMeter } from "../../src/server/statistics/resource-meter.js";
+import { Statistics } from "../../src/server/statistics/statistics.js";
+import { TrafficRates } from "../../src/server/statistics/traffic-rates.js";
 import type { FakeReplica } from "./fake-replica.js";
 import type { FakeView } from "./fake-view.js";
 

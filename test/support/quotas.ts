@@ -1,5 +1,5 @@
 import type { Quota } from "../../src/base/access/access.js";
-import { Quotas } from "../../src/security/quotas/quotas.js";
+import { Quotas } from "../../src/server/security/quotas/quotas.js";
 import { FakeAccess } from "./fake-access.js";
 import { FakeClock } from "./fake-clock.js";
 import { MemoryMetrics } from "./memory-metrics.js";

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { S3mini } from "s3mini";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { until } from "./until.js";
 
 const KEYS = { accessKeyId: "quire-test", secretAccessKey: "a-secret-for-tests" };

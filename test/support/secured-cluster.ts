@@ -4,7 +4,7 @@ import os from "node:os";
 import { join } from "node:path";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
 import { type ConnectOptions, connect, type Quire } from "../../src/client/index.js";
-import { BrokerProcess } from "../../src/local-cluster/broker-process.js";
+import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
 import { freePortBase } from "./dev-ports.js";
 import { InProcessBroker, type InProcessBrokerOptions } from "./in-process-broker.js";
 import { ReusedQuire, type ReusedQuireOptions } from "./reused-quire.js";

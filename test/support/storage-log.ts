@@ -1,13 +1,13 @@
 import { type Clock, noOpMetrics } from "../../src/base/ports.js";
 import { systemClock } from "../../src/base/system-ports.js";
-import type { LogPosition } from "../../src/consensus/types.js";
-import { TailCache } from "../../src/storage/cache/tail-cache.js";
-import { RetryingFiles } from "../../src/storage/disk/retrying-files.js";
-import type { Files } from "../../src/storage/files.js";
-import type { LogSettings } from "../../src/storage/log.js";
-import { openSegmentedLog } from "../../src/storage/segments/open-segmented-log.js";
-import { OpenSegments } from "../../src/storage/segments/open-segments.js";
-import type { SegmentedLog, SegmentedLogOptions } from "../../src/storage/segments/segmented-log.js";
+import type { LogPosition } from "../../src/core/consensus/types.js";
+import { TailCache } from "../../src/core/storage/cache/tail-cache.js";
+import { RetryingFiles } from "../../src/core/storage/disk/retrying-files.js";
+import type { Files } from "../../src/core/storage/files.js";
+import type { LogSettings } from "../../src/core/storage/log.js";
+import { openSegmentedLog } from "../../src/core/storage/segments/open-segmented-log.js";
+import { OpenSegments } from "../../src/core/storage/segments/open-segments.js";
+import type { SegmentedLog, SegmentedLogOptions } from "../../src/core/storage/segments/segmented-log.js";
 import { wallTime } from "./wall-time.js";
 
 export interface TestLogOptions {

@@ -3,8 +3,8 @@ import os from "node:os";
 import path from "node:path";
 import type { TestContext } from "node:test";
 import { connect, text } from "../../src/client/index.js";
-import { resolve } from "../../src/config/resolve.js";
 import { startBroker } from "../../src/node/broker.js";
+import { resolve } from "../../src/server/config/resolve.js";
 import { MemoryMetrics } from "./memory-metrics.js";
 import { Stubs } from "./stubs.js";
 

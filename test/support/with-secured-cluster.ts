@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
 import { connect, type Quire } from "../../src/client/index.js";
-import { LocalCluster } from "../../src/local-cluster/local-cluster.js";
+import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.js";
 
 const QUIRE = fileURLToPath(new URL("../../src/cli/program/quire.js", import.meta.url));
 const NODE_IDS = [1, 2, 3];

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { IdMode } from "../../src/base/queues/job-options.js";
 import { type CopiedBatch, copyLimits } from "../../src/base/records/copied-batch.js";
-import { encodeJobIndex } from "../../src/broker/formats/job-index.js";
+import { encodeJobIndex } from "../../src/core/broker/formats/job-index.js";
 import { startMemoryCluster } from "../support/memory-cluster.js";
 import { batchAt, offsetsOf, recordsOf } from "./copy-workload.js";
 import { numbers, sorted } from "./queue-workload.js";

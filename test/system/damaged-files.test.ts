@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Quire } from "../../src/client/index.js";
-import { resolve } from "../../src/config/resolve.js";
 import type { RunningBroker } from "../../src/node/broker.js";
 import { startBroker } from "../../src/node/broker-bundle.js";
+import { resolve } from "../../src/server/config/resolve.js";
 import { RandomStream } from "../../src/testing/kernel/random-stream.js";
 import { TestCluster, until } from "./test-cluster.js";
 

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { connect, type Socket } from "node:net";
 import { after, before, test } from "node:test";
-import { ApiVersionsClient } from "../../src/protocols/kafka/client/generated/api-versions.js";
-import { MetadataClient } from "../../src/protocols/kafka/client/generated/metadata.js";
-import type { KafkaConnection } from "../../src/protocols/kafka/client/kafka-connection.js";
 import { encodeRequest, LENGTH_BYTES } from "../../src/protocols/kafka/protocol/headers.js";
+import { ApiVersionsClient } from "../../src/protocols/kafka/tools/wire-client/generated/api-versions.js";
+import { MetadataClient } from "../../src/protocols/kafka/tools/wire-client/generated/metadata.js";
+import type { KafkaConnection } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
 import { kafkaRequests } from "../fuzz/kafka-targets.js";
 import { drawFrom, mutate } from "../fuzz/mutator.js";
 import { seeds } from "../fuzz/seeds.js";

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { ApiVersionsClient } from "../../src/protocols/kafka/client/generated/api-versions.js";
-import { DescribeClusterClient } from "../../src/protocols/kafka/client/generated/describe-cluster.js";
-import { DescribeConfigsClient } from "../../src/protocols/kafka/client/generated/describe-configs.js";
-import { MetadataClient } from "../../src/protocols/kafka/client/generated/metadata.js";
 import { ErrorCode } from "../../src/protocols/kafka/protocol/error-codes.js";
+import { ApiVersionsClient } from "../../src/protocols/kafka/tools/wire-client/generated/api-versions.js";
+import { DescribeClusterClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-cluster.js";
+import { DescribeConfigsClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-configs.js";
+import { MetadataClient } from "../../src/protocols/kafka/tools/wire-client/generated/metadata.js";
 import { ALL_CODECS } from "../protocols/kafka/protocol/generated/all-codecs.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
 import { runQuire } from "../support/run-quire.js";

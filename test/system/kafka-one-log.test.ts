@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 import kafkajs, { type KafkaMessage, type Producer } from "kafkajs";
 import { MIB } from "../../src/base/limits.js";
 import { bytes, type ReceivedRecord, type Topic, type TopicSettings } from "../../src/client/index.js";
-import { ProduceClient } from "../../src/protocols/kafka/client/generated/produce.js";
+import { ProduceClient } from "../../src/protocols/kafka/tools/wire-client/generated/produce.js";
 import { KafkaCluster } from "../support/kafka-cluster.js";
 import { kafkaBatch, kafkaRecord, PACKINGS } from "../support/kafka-records.js";
 import { releasedVersion } from "../support/released-version.js";

@@ -5,12 +5,12 @@ import fs from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import type { Quire } from "../../src/client/index.js";
-import type { Examination } from "../../src/doctor/examine.js";
-import type { LossReport } from "../../src/doctor/recovery/loss-report.js";
-import { folderDigest } from "../doctor/folder-digest.js";
+import type { Examination } from "../../src/tools/doctor/examine.js";
+import type { LossReport } from "../../src/tools/doctor/recovery/loss-report.js";
 import { InProcessCluster } from "../support/in-process-cluster.js";
 import { ReusedQuire } from "../support/reused-quire.js";
 import type { QuireResult } from "../support/run-quire.js";
+import { folderDigest } from "../tools/doctor/folder-digest.js";
 import { SpawnedBroker } from "./spawned-broker.js";
 import { until } from "./test-cluster.js";
 

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { bytes, connect, type Quire } from "../../src/client/index.js";
-import { BrokerProcess } from "../../src/local-cluster/broker-process.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { until } from "../support/until.js";
 import { CheckedLoad } from "./checked-load.js";
 

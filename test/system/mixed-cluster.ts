@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Quire } from "../../src/client/index.js";
-import { BrokerProcess } from "../../src/local-cluster/broker-process.js";
+import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
 import { InProcessBroker } from "../support/in-process-broker.js";
 
 export const NODE_IDS = [1, 2, 3] as const;

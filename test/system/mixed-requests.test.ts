@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect } from "../../src/client/index.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { type ReleasedVersion, releasedVersion } from "../support/released-version.js";
 import { type Message, Stubs } from "../support/stubs.js";
 import { isWhole, MixedCluster, NODE_IDS } from "./mixed-cluster.js";

@@ -1,9 +1,9 @@
 /** Permissions as a program in any language meets them: with generated stubs, through any broker. Callers without credentials administer this cluster. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { methodTable } from "../../src/api/security/method-table.js";
 import { QuireError } from "../../src/base/errors.js";
 import type { Quire } from "../../src/client/index.js";
-import { methodTable } from "../../src/protocols/grpc/security/method-table.js";
 import { fromStatus } from "../../src/wire/status.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { type Message, Stubs } from "../support/stubs.js";

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { BrokerProcess } from "../../src/local-cluster/broker-process.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { ReusedQuire } from "../support/reused-quire.js";
 import { until } from "./test-cluster.js";
 

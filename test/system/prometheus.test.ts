@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import kafkajs from "kafkajs";
 import { systemClock } from "../../src/base/system-ports.js";
 import { systemPorts } from "../../src/node/broker-ports.js";
-import { MessageType } from "../../src/protocols/rocketmq/messages.js";
+import { MessageType } from "../../src/protocols/rocketmq/listener/messages.js";
 import { ruleExpressions } from "../deploy/alert-scenario.js";
 import { dashboardQueries } from "../deploy/dashboard.js";
 import { metricsIn } from "../deploy/metric-names.js";

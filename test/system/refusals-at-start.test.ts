@@ -6,7 +6,7 @@ import path from "node:path";
 import { type TestContext, test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
 import { exitCodeOf } from "../../src/cli/command-line/exit-codes.js";
-import { encodeCheckedJson } from "../../src/storage/checked-json.js";
+import { encodeCheckedJson } from "../../src/core/storage/checked-json.js";
 import { InProcessBroker } from "../support/in-process-broker.js";
 import { InProcessCluster } from "../support/in-process-cluster.js";
 import { runQuire } from "../support/run-quire.js";

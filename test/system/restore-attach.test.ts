@@ -3,9 +3,9 @@ import fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { Quire } from "../../src/client/index.js";
-import { configOf, parent, withBroker } from "../doctor/stopped-broker.js";
 import { runQuire } from "../support/run-quire.js";
 import { until } from "../support/until.js";
+import { configOf, parent, withBroker } from "../tools/doctor/stopped-broker.js";
 
 test("quire restore --attach shows its plan, and continues the topic of a lost cluster", async () => {
   const folder = fs.mkdtempSync(join(parent, "attach-"));

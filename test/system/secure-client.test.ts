@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { inspect } from "node:util";
 import type { ConnectOptions, Quire, QuireError, RuleOptions } from "../../src/client/index.js";
-import { MockProvider, signingKey } from "../security/logins/mock-provider.js";
+import { MockProvider, signingKey } from "../server/security/logins/mock-provider.js";
 import { makeCertificates } from "../support/certificates.js";
 import { startSecureBroker } from "./secure-broker.js";
 import { until } from "./test-cluster.js";

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { BrokerProcess } from "../../src/local-cluster/broker-process.js";
+import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
 import type { InProcessCluster } from "../support/in-process-cluster.js";
 
 /** One broker of an `InProcessCluster` in a process of its own, so that a test can kill it without paying for the processes of the other brokers. */

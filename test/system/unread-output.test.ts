@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { connect } from "../../src/client/index.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { freePortBase } from "../support/dev-ports.js";
 import { until } from "./test-cluster.js";
 

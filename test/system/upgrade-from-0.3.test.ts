@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { connect, type Quire } from "../../src/client/index.js";
-import { freePorts } from "../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { InProcessCluster } from "../support/in-process-cluster.js";
 import { type ReleasedVersion, releasedVersion } from "../support/released-version.js";
 import { runQuire } from "../support/run-quire.js";

@@ -4,9 +4,9 @@ import { type ConfirmChannel, connect as connectAmqp } from "amqplib";
 import kafkajs from "kafkajs";
 import { connectAsync, type IClientOptions, type MqttClient, connect as mqttClient } from "mqtt";
 import { connect, type Quire, type Topic } from "../../src/client/index.js";
-import { DescribeConfigsClient } from "../../src/protocols/kafka/client/generated/describe-configs.js";
-import { IncrementalAlterConfigsClient } from "../../src/protocols/kafka/client/generated/incremental-alter-configs.js";
-import { KafkaConnection } from "../../src/protocols/kafka/client/kafka-connection.js";
+import { DescribeConfigsClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-configs.js";
+import { IncrementalAlterConfigsClient } from "../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.js";
+import { KafkaConnection } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
 import { until, WAIT_MS_MAX } from "../support/until.js";
 import { untilQueue } from "./queue-workload.js";
 

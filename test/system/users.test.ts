@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import type { QuireError, Reason } from "../../src/base/errors.js";
-import { MockProvider, signingKey } from "../security/logins/mock-provider.js";
+import { MockProvider, signingKey } from "../server/security/logins/mock-provider.js";
 import { InProcessCluster } from "../support/in-process-cluster.js";
 import { refusal } from "../support/refusals.js";
 import { type Message, Stubs } from "../support/stubs.js";

@@ -1,8 +1,8 @@
 /** Sends and reads JSON records with each compression. They are serialized beforehand and never parsed, because that costs the same with all. */
 import { randomUUID } from "node:crypto";
-import { jsonEvents } from "../../../src/bench/workers/json-events.js";
 import { compressionOption } from "../../../src/cli/options/shared-options.js";
 import type { CompressionName, Quire, Topic } from "../../../src/client/index.js";
+import { jsonEvents } from "../../../src/tools/bench/workers/json-events.js";
 import { until } from "../../../test/support/until.js";
 import type { Client } from "../builds.js";
 import { startCluster } from "../cluster.js";

@@ -1,7 +1,7 @@
 /** A sender or a worker of Quire, BullMQ or RabbitMQ. Each job is acknowledged on its own. A flow counts as one job. */
 import { createRequire } from "node:module";
-import { serveParent } from "../../../src/bench/workers/worker-process.js";
 import type { Job } from "../../../src/client/index.js";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
 import type { Client } from "../builds.js";
 
 export interface JobPlan {

@@ -1,4 +1,4 @@
-import { RecordValues } from "../../../src/bench/workers/record-values.js";
+import { RecordValues } from "../../../src/tools/bench/workers/record-values.js";
 import type { Client } from "../builds.js";
 import { startCluster } from "../cluster.js";
 import { CLIENT_CPU, ownCpuUs } from "../costs.js";

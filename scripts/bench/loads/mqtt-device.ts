@@ -2,8 +2,8 @@
 import { connect, type Socket } from "node:net";
 import { generate } from "mqtt-packet";
 import { splitAddress } from "../../../src/base/address.js";
-import type { Qos } from "../../../src/base/mqtt/message.js";
-import { Head, NO_BYTES } from "../../../src/protocols/mqtt/codec/packets.js";
+import { Head, NO_BYTES } from "../../../src/protocols/mqtt/listener/codec/packets.js";
+import type { Qos } from "../../../src/protocols/mqtt/model/message.js";
 
 const PAYLOAD = Buffer.alloc(100, "x");
 /** All devices share these, because a chunk is handled before the next one is read. An answer is never longer than its packet. */

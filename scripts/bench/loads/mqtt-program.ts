@@ -1,7 +1,7 @@
 /** The MQTT clients of all systems. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Qos } from "../../../src/base/mqtt/message.js";
-import { serveParent } from "../../../src/bench/workers/worker-process.js";
+import type { Qos } from "../../../src/protocols/mqtt/model/message.js";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
 import { perSecond, type Work } from "../scenario.js";
 import { Device, encodeMessage } from "./mqtt-device.js";
 

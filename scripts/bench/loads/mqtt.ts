@@ -1,7 +1,7 @@
 /** The loads of MQTT. Quire and its peers get the same clients. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { DEFAULT_MQTT_TOPIC } from "../../../src/base/mqtt/mapping.js";
 import { printMessage } from "../../../src/cli/output/print.js";
+import { DEFAULT_MQTT_TOPIC } from "../../../src/protocols/mqtt/model/mapping.js";
 import { type Cluster, startCluster } from "../cluster.js";
 import { PEAK_MEMORY } from "../costs.js";
 import { type MqttServers, startMosquitto, startNats } from "../peers/mqtt-servers.js";

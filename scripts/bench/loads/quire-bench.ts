@@ -1,6 +1,7 @@
 /** The loads that run `quire bench`, which users can repeat. Each turn starts a cluster of its own and warms it up. */
-import type { BenchResult, NamedPhase } from "../../../src/bench/result.js";
+
 import { holderFiles } from "../../../src/cli/certs/certificate-folder.js";
+import type { BenchResult, NamedPhase } from "../../../src/tools/bench/result.js";
 import { makeCertificates, securityFlags } from "../../../test/support/with-secured-cluster.js";
 import { startCluster } from "../cluster.js";
 import { CLIENT_CPU, costsOf, PEAK_MEMORY } from "../costs.js";

@@ -1,6 +1,6 @@
 /** Times the loading of a build's entry points, so it must not import them itself. */
 import assert from "node:assert/strict";
-import { serveParent } from "../../../src/bench/workers/worker-process.js";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
 import type { Build, Client } from "../builds.js";
 import { type Figures, quantile } from "../scenario.js";
 

@@ -1,5 +1,5 @@
 /** Clients of Send, Follow and StreamJobs. They encode a request once and decode little, so that the brokers set the pace. */
-import { serveParent } from "../../../src/bench/workers/worker-process.js";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
 import { openBidi, openServerStream } from "../../../src/wire/call.js";
 import { dial } from "../../../src/wire/channel/grpc-channel.js";
 import { clientChannelOptions } from "../../../src/wire/channel-options.js";

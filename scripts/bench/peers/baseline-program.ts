@@ -7,7 +7,7 @@ import { fdatasync, openSync, writev } from "node:fs";
 import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
 import grpc from "@grpc/grpc-js";
-import { serveParent } from "../../../src/bench/workers/worker-process.js";
+import { serveParent } from "../../../src/tools/bench/workers/worker-process.js";
 import { perSecond, quantile, type Work } from "../scenario.js";
 
 export interface BaselineCalls {

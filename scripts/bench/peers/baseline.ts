@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { Probes } from "../../../src/bench/probes/probes.js";
+import { Probes } from "../../../src/tools/bench/probes/probes.js";
 import { probeArguments, probeMeter } from "../costs.js";
 import { CLIENT_NODE_ARGUMENTS, createFolder, startWorker } from "../programs.js";
 import { type Load, warmUp } from "../scenario.js";

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePorts } from "../../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { cachedFolder } from "../builds.js";
 import { cpuMeter } from "../costs.js";
 import { createFolder, type Program, runProgram, signalProgram, startProgram } from "../programs.js";

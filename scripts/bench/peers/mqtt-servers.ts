@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { cachedFolder } from "../builds.js";
 import { cpuMeter } from "../costs.js";
 import { createFolder, type Program, signalProgram, startProgram } from "../programs.js";

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import type { CodePosition } from "./probe/probe-messages.js";
 
 export interface Frame {
-  /** A path below `src` such as `broker/write/produce.ts`, or `scripts/…`, `npm:…` or `node:…`. Empty for native code. */
+  /** A path below `src` such as `core/broker/write/produce.ts`, or `scripts/…`, `npm:…` or `node:…`. Empty for native code. */
   readonly file: string;
   readonly name: string;
 }

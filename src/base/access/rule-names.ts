@@ -1,11 +1,11 @@
 /** The names of resources in access rules. A final `*` makes a name a prefix. Another `*` is refused, because it would look like a pattern, and be none. */
 
-import { amqpLimits } from "../amqp/amqp-limits.js";
-import { amqpNotEnabled } from "../amqp/amqp-refusals.js";
+import { amqpLimits } from "../../protocols/amqp/model/amqp-limits.js";
+import { amqpNotEnabled } from "../../protocols/amqp/model/amqp-refusals.js";
+import { filterProblem, isShared, sizeProblem } from "../../protocols/mqtt/model/names.js";
 import { QuireError } from "../errors.js";
 import { AMQP_LEVEL, KAFKA_LEVEL, MQTT_LEVEL } from "../feature-level.js";
 import { limits } from "../limits.js";
-import { filterProblem, isShared, sizeProblem } from "../mqtt/names.js";
 import { type AccessRule, isCoreResource, type Resource } from "./access.js";
 import { isDeviceName } from "./access-names.js";
 

@@ -1,6 +1,6 @@
-import { halfMessageMetrics } from "./half-message-metrics.js";
-import { mqttMetrics } from "./mqtt-metrics.js";
-import { rocketmqMetrics } from "./rocketmq-metrics.js";
+import { mqttMetrics } from "../../protocols/mqtt/model/mqtt-metrics.js";
+import { halfMessageMetrics } from "../../protocols/rocketmq/model/half-message-metrics.js";
+import { rocketmqMetrics } from "../../protocols/rocketmq/model/rocketmq-metrics.js";
 import { tierMetrics } from "./tier-metrics.js";
 import { topicMetrics } from "./topic-metrics.js";
 

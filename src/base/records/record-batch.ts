@@ -30,7 +30,7 @@ export interface RecordBatchHeader {
 }
 
 /**
- * An uncompressed index of the records in a batch. It has their options for queue groups (`broker/formats/job-index.ts`), the parts of a merged
+ * An uncompressed index of the records in a batch. It has their options for queue groups (`core/broker/formats/job-index.ts`), the parts of a merged
  * batch (`merged-index.ts`) or both, or names the half message that the batch commits (`half-index.ts`).
  */
 export interface RecordIndex {

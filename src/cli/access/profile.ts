@@ -93,7 +93,7 @@ function homeFolder(): string {
 }
 
 async function readDocument(path: string): Promise<Document> {
-  const { parseYaml, readSmallFile, YamlLimitError } = await import("../../config/yaml-file.js");
+  const { parseYaml, readSmallFile, YamlLimitError } = await import("../../server/config/yaml-file.js");
   let document: Document;
   try {
     document = parseYaml(readSmallFile(path).toString(), { logLevel: "error" });

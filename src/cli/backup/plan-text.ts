@@ -1,12 +1,12 @@
 /** The plan of a restore, for programs and for people. */
 
-import { kafkaGroupsOf } from "../../backup/kafka-offsets.js";
-import type { AmqpPlan } from "../../backup/restore-amqp.js";
-import { consumerGroupsOf, type RestorePlan } from "../../backup/restore-plan.js";
-import type { RestorePoint } from "../../backup/restore-point.js";
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { printable } from "../../base/text/fit-text.js";
 import { formatBytes } from "../../base/text/format.js";
+import type { AmqpPlan } from "../../protocols/amqp/tools/backup/restore-amqp.js";
+import { kafkaGroupsOf } from "../../tools/backup/kafka-offsets.js";
+import { consumerGroupsOf, type RestorePlan } from "../../tools/backup/restore-plan.js";
+import type { RestorePoint } from "../../tools/backup/restore-point.js";
 import { paragraph, plural, table } from "../output/print.js";
 import { leftOutText, mqttCounts, mqttText, timeText } from "./summary.js";
 

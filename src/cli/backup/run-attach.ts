@@ -1,7 +1,7 @@
-import { type AttachChoices, type AttachReport, attachStore } from "../../backup/attach-store.js";
 import { QuireError } from "../../base/errors.js";
 import { formatBytes } from "../../base/text/format.js";
 import type { Quire } from "../../client/index.js";
+import { type AttachChoices, type AttachReport, attachStore } from "../../tools/backup/attach-store.js";
 import { paragraph, plural, print, printJson, printMessage, table } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 

@@ -1,6 +1,6 @@
-import { type CoordinatorBackup, chunksOf, type Manifest, type MqttTopicBackup, mqttFilesOf } from "../../backup/manifest.js";
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { printable } from "../../base/text/fit-text.js";
+import { type CoordinatorBackup, chunksOf, type Manifest, type MqttTopicBackup, mqttFilesOf } from "../../tools/backup/manifest.js";
 import { plural } from "../output/print.js";
 
 /** The facts about a backup that `create` and `list` print. */

@@ -1,11 +1,11 @@
 /** Turns the options of each `quire bench` command into the plan of its benchmark. */
-import { measureCatchUp } from "../../bench/catch-up.js";
-import { measureConsume } from "../../bench/consume.js";
-import { measureFailover } from "../../bench/failover.js";
-import { measurePartitions } from "../../bench/partitions.js";
-import { measureRecovery } from "../../bench/recovery.js";
-import { measureReplace } from "../../bench/replace.js";
-import { measureSteady } from "../../bench/steady-load.js";
+import { measureCatchUp } from "../../tools/bench/catch-up.js";
+import { measureConsume } from "../../tools/bench/consume.js";
+import { measureFailover } from "../../tools/bench/failover.js";
+import { measurePartitions } from "../../tools/bench/partitions.js";
+import { measureRecovery } from "../../tools/bench/recovery.js";
+import { measureReplace } from "../../tools/bench/replace.js";
+import { measureSteady } from "../../tools/bench/steady-load.js";
 import type { ConsumingArgs, FillingArgs, ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.js";
 import { runBench } from "./run-bench.js";
 import { checkedTestbedOptions, consumeJobs, parseMeasuredTime, parseSize, parseTime, parseTiming, produceJobs, refuse, topicOptions } from "./workload.js";

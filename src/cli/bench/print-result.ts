@@ -1,7 +1,7 @@
-import type { ProcessFigures, Totals } from "../../bench/load.js";
-import { type BenchResult, FIGURES, type Figures, type NamedPhase } from "../../bench/result.js";
-import type { LatencySummary, Rate } from "../../bench/statistics.js";
-import { formatBytes } from "../../config/units.js";
+import { formatBytes } from "../../server/config/units.js";
+import type { ProcessFigures, Totals } from "../../tools/bench/load.js";
+import { type BenchResult, FIGURES, type Figures, type NamedPhase } from "../../tools/bench/result.js";
+import type { LatencySummary, Rate } from "../../tools/bench/statistics.js";
 import { plural, print, printJson, table } from "../output/print.js";
 
 const UNKNOWN = "–";

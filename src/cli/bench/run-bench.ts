@@ -1,11 +1,11 @@
 import { QuireError } from "../../base/errors.js";
-import type { BenchHost } from "../../bench/bench-host.js";
-import type { Conditions } from "../../bench/conditions.js";
-import type { Measured } from "../../bench/result.js";
-import { type Target, Testbed, type TestbedOptions } from "../../bench/testbed.js";
-import { showDuring } from "../../bench/watch-load.js";
 import { loadCompressor } from "../../client/compression/batch-compressor.js";
 import type { CompressionName } from "../../client/index.js";
+import type { BenchHost } from "../../tools/bench/bench-host.js";
+import type { Conditions } from "../../tools/bench/conditions.js";
+import type { Measured } from "../../tools/bench/result.js";
+import { type Target, Testbed, type TestbedOptions } from "../../tools/bench/testbed.js";
+import { showDuring } from "../../tools/bench/watch-load.js";
 import { type ClusterFlags, clusterOptions } from "../access/choose-cluster.js";
 import { withRemedy } from "../access/connect-remedy.js";
 import { UNPARSED } from "../command-line/command.js";

@@ -2,13 +2,13 @@
 
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import type { Timing } from "../../bench/steady-load.js";
-import type { Target, TestbedOptions } from "../../bench/testbed.js";
-import { JSON_BYTES_MIN } from "../../bench/workers/json-events.js";
-import { STAMP_BYTES } from "../../bench/workers/record-values.js";
-import type { ClientSettings, ConsumeJob, ProduceJob } from "../../bench/workers/worker-messages.js";
 import type { CreateTopicOptions } from "../../client/index.js";
 import { resolveOptions } from "../../client/options/connect-options.js";
+import type { Timing } from "../../tools/bench/steady-load.js";
+import type { Target, TestbedOptions } from "../../tools/bench/testbed.js";
+import { JSON_BYTES_MIN } from "../../tools/bench/workers/json-events.js";
+import { STAMP_BYTES } from "../../tools/bench/workers/record-values.js";
+import type { ClientSettings, ConsumeJob, ProduceJob } from "../../tools/bench/workers/worker-messages.js";
 import type { ClusterFlags } from "../access/choose-cluster.js";
 import { durationOf, sizeOf } from "../options/unit-options.js";
 import type { ProducingArgs, TestbedArgs, TimingArgs, TopicArgs } from "./bench-options.js";

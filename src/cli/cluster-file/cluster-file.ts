@@ -2,8 +2,8 @@
 import { QuireError, type Reason } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
 import { printable } from "../../base/text/fit-text.js";
-import { unicodeText } from "../../config/read-file.js";
-import { readSmallFile, YamlLimitError } from "../../config/yaml-file.js";
+import { unicodeText } from "../../server/config/read-file.js";
+import { readSmallFile, YamlLimitError } from "../../server/config/yaml-file.js";
 import { collecting, flag, itemsOf, list, text, unknownName } from "./format/shapes.js";
 import { LineError, type Problem, type Tree, yamlTree } from "./format/yaml-tree.js";
 import type { Section } from "./sections/section.js";

@@ -1,13 +1,13 @@
 /** Compares a file with a cluster, and changes nothing. */
 import { dirname, resolve } from "node:path";
 import { QuireError } from "../../base/errors.js";
-import { DEFAULT_MQTT_TOPIC } from "../../base/mqtt/mapping.js";
 import type { Quire } from "../../client/index.js";
+import { amqpQueues, ownTopicOf, storageOf } from "../../protocols/amqp/tools/cluster-file/amqp-section.js";
+import { DEFAULT_MQTT_TOPIC } from "../../protocols/mqtt/model/mapping.js";
 import { type ClusterFile, lineOf, problemsError } from "./cluster-file.js";
 import { type Difference, differencesOf } from "./format/shapes.js";
 import type { Problem } from "./format/yaml-tree.js";
 import { locksCallerOut, quotas, rules, users } from "./sections/access.js";
-import { amqpQueues, ownTopicOf, storageOf } from "./sections/amqp.js";
 import { type Action, type Cluster, clusterOf, type Planning, type Section } from "./sections/section.js";
 import { DATA_SECTIONS, isListable, partialView, SECTIONS } from "./sections/sections.js";
 import { topicLabel } from "./sections/topics.js";

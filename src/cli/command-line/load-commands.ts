@@ -75,9 +75,9 @@ const schemaCommands: Commands = {
 };
 
 const halfMessageCommands: Commands = {
-  list: async () => (await import("../commands/half-message-list.js")).halfMessageListCommand,
-  commit: async () => (await import("../commands/half-message-decide.js")).halfMessageCommitCommand,
-  discard: async () => (await import("../commands/half-message-decide.js")).halfMessageDiscardCommand,
+  list: async () => (await import("../../protocols/rocketmq/tools/half-message-list.js")).halfMessageListCommand,
+  commit: async () => (await import("../../protocols/rocketmq/tools/half-message-decide.js")).halfMessageCommitCommand,
+  discard: async () => (await import("../../protocols/rocketmq/tools/half-message-decide.js")).halfMessageDiscardCommand,
 };
 
 const transactionCommands: Commands = {
@@ -91,13 +91,16 @@ const connectionCommands: Commands = {
 };
 
 const amqpGroup = (kind: AmqpKind, summary: string) => async (): Promise<CommandModule> => {
-  const [{ amqpListCommands }, { amqpChangeCommands }] = await Promise.all([import("../commands/amqp-list.js"), import("../commands/amqp-change.js")]);
+  const [{ amqpListCommands }, { amqpChangeCommands }] = await Promise.all([
+    import("../../protocols/amqp/tools/commands/amqp-list.js"),
+    import("../../protocols/amqp/tools/commands/amqp-change.js"),
+  ]);
   return commandGroup(`amqp ${kind}`, summary, [amqpListCommands[kind], ...amqpChangeCommands[kind]]);
 };
 
 const amqpCommands: Commands = {
-  import: async () => (await import("../commands/amqp-import.js")).amqpImportCommand,
-  export: async () => (await import("../commands/amqp-export.js")).amqpExportCommand,
+  import: async () => (await import("../../protocols/amqp/tools/commands/amqp-import.js")).amqpImportCommand,
+  export: async () => (await import("../../protocols/amqp/tools/commands/amqp-export.js")).amqpExportCommand,
   vhost: amqpGroup("vhost", "List, create and delete virtual hosts"),
   queue: amqpGroup("queue", "List, create, purge and delete queues"),
   exchange: amqpGroup("exchange", "List, create and delete exchanges"),
@@ -106,18 +109,18 @@ const amqpCommands: Commands = {
 };
 
 const mqttCommands: Commands = {
-  status: async () => (await import("../commands/mqtt-sessions.js")).mqttStatusCommand,
-  clients: async () => (await import("../commands/mqtt-sessions.js")).mqttClientsCommand,
-  client: async () => (await import("../commands/mqtt-sessions.js")).mqttClientCommand,
-  "delete-session": async () => (await import("../commands/mqtt-sessions.js")).mqttDeleteSessionCommand,
-  groups: async () => (await import("../commands/mqtt-sessions.js")).mqttGroupsCommand,
-  group: async () => (await import("../commands/mqtt-sessions.js")).mqttGroupCommand,
-  retained: async () => (await import("../commands/mqtt-retained-messages.js")).mqttRetainedCommand,
-  message: async () => (await import("../commands/mqtt-retained-messages.js")).mqttMessageCommand,
-  "delete-retained": async () => (await import("../commands/mqtt-retained-messages.js")).mqttDeleteRetainedCommand,
-  mappings: async () => (await import("../commands/mqtt-mappings.js")).mqttMappingsCommand,
-  map: async () => (await import("../commands/mqtt-mappings.js")).mqttMapCommand,
-  unmap: async () => (await import("../commands/mqtt-mappings.js")).mqttUnmapCommand,
+  status: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-sessions.js")).mqttStatusCommand,
+  clients: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-sessions.js")).mqttClientsCommand,
+  client: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-sessions.js")).mqttClientCommand,
+  "delete-session": async () => (await import("../../protocols/mqtt/tools/commands/mqtt-sessions.js")).mqttDeleteSessionCommand,
+  groups: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-sessions.js")).mqttGroupsCommand,
+  group: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-sessions.js")).mqttGroupCommand,
+  retained: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-retained-messages.js")).mqttRetainedCommand,
+  message: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-retained-messages.js")).mqttMessageCommand,
+  "delete-retained": async () => (await import("../../protocols/mqtt/tools/commands/mqtt-retained-messages.js")).mqttDeleteRetainedCommand,
+  mappings: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-mappings.js")).mqttMappingsCommand,
+  map: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-mappings.js")).mqttMapCommand,
+  unmap: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-mappings.js")).mqttUnmapCommand,
 };
 
 const clusterCommands: Commands = {

@@ -26,7 +26,7 @@ export const backupCreateCommand = command({
   ],
   async run(args) {
     // Loaded only here, because `--help` does not need gRPC.
-    const [{ createBackup }, { Destination }] = await Promise.all([import("../../backup/create-backup.js"), import("../../backup/destination.js")]);
+    const [{ createBackup }, { Destination }] = await Promise.all([import("../../tools/backup/create-backup.js"), import("../../tools/backup/destination.js")]);
     const destination = new Destination(await openStore(args));
     const signal = interruption();
     const bar = showProgressBar("Backing up");

@@ -14,7 +14,7 @@ export const backupListCommand = command({
   options: { ...storeOptions, ...jsonOption },
   examples: [["$0 backup list /mnt/backups/quire", "with their sizes, and what each has added"]],
   async run(args) {
-    const { Destination } = await import("../../backup/destination.js");
+    const { Destination } = await import("../../tools/backup/destination.js");
     const destination = new Destination(await openStore(args));
     const backups: ReturnType<typeof summaryOf>[] = [];
     const damaged: string[] = [];

@@ -23,7 +23,7 @@ export const backupPruneCommand = command({
   examples: [["$0 backup prune /mnt/backups/quire --keep-within 30d --keep 10", "keep 30 days, but at least 10 backups"]],
   async run(args) {
     const keep = parseKeep(args.keep, args["keep-within"]);
-    const [{ pruneBackups }, { Destination }] = await Promise.all([import("../../backup/prune-backups.js"), import("../../backup/destination.js")]);
+    const [{ pruneBackups }, { Destination }] = await Promise.all([import("../../tools/backup/prune-backups.js"), import("../../tools/backup/destination.js")]);
     const destination = new Destination(await openStore(args));
     const dryRun = args["dry-run"];
     if (!dryRun && !args.yes && process.stdin.isTTY === true) {

@@ -20,7 +20,10 @@ export const backupVerifyCommand = command({
   },
   examples: [["$0 backup verify /mnt/backups/quire --all", "ends with exit code 1 if a backup is damaged"]],
   async run(args) {
-    const [{ verifyBackups }, { Destination }] = await Promise.all([import("../../backup/verify-backups.js"), import("../../backup/destination.js")]);
+    const [{ verifyBackups }, { Destination }] = await Promise.all([
+      import("../../tools/backup/verify-backups.js"),
+      import("../../tools/backup/destination.js"),
+    ]);
     const destination = new Destination(await openStore(args));
     const ids = args.backup === undefined ? (await destination.someIds()).slice(args.all === true ? 0 : -1) : [args.backup];
     const bar = showProgressBar("Verifying");

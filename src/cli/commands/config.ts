@@ -1,5 +1,5 @@
-import { settingValue, show } from "../../config/resolve.js";
-import { settingNames, variableOf } from "../../config/settings.js";
+import { settingValue, show } from "../../server/config/resolve.js";
+import { settingNames, variableOf } from "../../server/config/settings.js";
 import { command } from "../command-line/command.js";
 import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
 import { jsonOption } from "../options/shared-options.js";

@@ -1,10 +1,10 @@
 import { resolve } from "node:path";
 import { addressFields } from "../../base/cluster/listener-addresses.js";
 import { systemClock } from "../../base/system-ports.js";
-import { AMQP_MANAGEMENT, clientsOf, type ListenerRow, listeners } from "../../config/listeners.js";
-import type { BrokerProcess } from "../../local-cluster/broker-process.js";
-import { LocalCluster } from "../../local-cluster/local-cluster.js";
-import { checkPortBase, PORT_BASE } from "../../local-cluster/port-base.js";
+import { AMQP_MANAGEMENT, clientsOf, type ListenerRow, listeners } from "../../server/config/listeners.js";
+import type { BrokerProcess } from "../../tools/local-cluster/broker-process.js";
+import { LocalCluster } from "../../tools/local-cluster/local-cluster.js";
+import { checkPortBase, PORT_BASE } from "../../tools/local-cluster/port-base.js";
 import { readProfile } from "../access/profile.js";
 import { command } from "../command-line/command.js";
 import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";

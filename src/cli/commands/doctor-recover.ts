@@ -1,8 +1,8 @@
 import { unreachable } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { shellWord } from "../../base/text/shell-word.js";
-import { brokersText } from "../../doctor/finding.js";
-import type { RecoveryOutcome } from "../../doctor/recovery/recover.js";
+import { brokersText } from "../../tools/doctor/finding.js";
+import type { RecoveryOutcome } from "../../tools/doctor/recovery/recover.js";
 import { command } from "../command-line/command.js";
 import { deepOption, doctorCommandWith } from "../doctor/doctor-options.js";
 import { lossText } from "../doctor/loss-text.js";
@@ -35,7 +35,7 @@ export const doctorRecoverCommand = command({
   async run(args) {
     const lost = parseLost(args.lost);
     const { config } = await resolveBrokerSettings(args, process.env);
-    const { recover } = await import("../../doctor/recovery/recover.js");
+    const { recover } = await import("../../tools/doctor/recovery/recover.js");
     const surveyFiles = args.surveys ?? [];
     const outcome = await recover({ config, lost, surveyFiles, isDeep: args.deep, confirm: args.confirm });
     if (args.json) return printJson({ state: outcome.state, ...outcome.report });

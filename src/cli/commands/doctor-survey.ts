@@ -13,7 +13,7 @@ export const doctorSurveyCommand = command({
   examples: [["$0 doctor survey /tmp/broker-1.survey --config /etc/quire/quire.yaml", "on each survivor; the data folder does not change"]],
   async run(args) {
     const { config } = await resolveBrokerSettings(args, process.env);
-    const { makeSurvey } = await import("../../doctor/recovery/recover.js");
+    const { makeSurvey } = await import("../../tools/doctor/recovery/recover.js");
     // A survey contains the metadata, with the hashes of passwords and tokens.
     await writeFile(args.file, await makeSurvey(config, args.deep), { mode: 0o600 }).catch(({ message }: Error) => {
       throw new QuireError("INVALID_FIELD", `cannot write the survey: ${message}; name a file that this user may write`);

@@ -1,4 +1,4 @@
-import { machineBrokers } from "../../config/machine-brokers.js";
+import { machineBrokers } from "../../server/config/machine-brokers.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { askCluster } from "../doctor/ask-cluster.js";
@@ -29,7 +29,7 @@ export const doctorCommand = command({
   async run(args) {
     const { config } = await resolveBrokerSettings(args, process.env);
     const { config: first } = await resolveBrokerSettings({ ...args, only: undefined }, process.env);
-    const { examine } = await import("../../doctor/examine.js");
+    const { examine } = await import("../../tools/doctor/examine.js");
     const examination = await examine({
       config,
       machine: machineBrokers(first),

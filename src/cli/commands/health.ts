@@ -1,4 +1,4 @@
-import { machineBrokers } from "../../config/machine-brokers.js";
+import { machineBrokers } from "../../server/config/machine-brokers.js";
 import { command } from "../command-line/command.js";
 import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
 import { print } from "../output/print.js";

@@ -1,4 +1,4 @@
-import { checkPortBase, PORT_BASE } from "../../local-cluster/port-base.js";
+import { checkPortBase, PORT_BASE } from "../../tools/local-cluster/port-base.js";
 import { folderOption } from "../certs/certificate-options.js";
 import { writtenTable } from "../certs/print-written.js";
 import { command } from "../command-line/command.js";

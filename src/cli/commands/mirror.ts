@@ -3,11 +3,11 @@ import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
 import { printable } from "../../base/text/fit-text.js";
 import type { Quire } from "../../client/index.js";
-import { Findings } from "../../mirror/findings.js";
-import { Mirror } from "../../mirror/mirror.js";
-import type { MirrorSource } from "../../mirror/mirror-source.js";
-import { quireSource } from "../../mirror/quire-source.js";
-import { topicChoice } from "../../mirror/topic-choice.js";
+import { Findings } from "../../tools/mirror/findings.js";
+import { Mirror } from "../../tools/mirror/mirror.js";
+import type { MirrorSource } from "../../tools/mirror/mirror-source.js";
+import { quireSource } from "../../tools/mirror/quire-source.js";
+import { topicChoice } from "../../tools/mirror/topic-choice.js";
 import { command } from "../command-line/command.js";
 import { withoutMark } from "../command-line/operands.js";
 import { interruption, onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
@@ -82,7 +82,7 @@ export const mirrorCommand = command({
     const fromQuire = (): Promise<void> =>
       withSide("source", from, limits, (source) => withSide("target", to, limits, (target) => run(quireSource({ source, target }), target)));
     const fromKafka = async (): Promise<void> => {
-      const { withKafkaSource } = await import("../mirror/with-kafka-source.js");
+      const { withKafkaSource } = await import("../../protocols/kafka/tools/mirror/with-kafka-source.js");
       const listeners = targetKafka === undefined ? undefined : { ...to.cluster, brokers: splitAddresses(targetKafka) };
       const { "source-sasl": mechanism, "drop-job-options": dropsJobOptions } = args;
       const sides = { source: from.cluster, mechanism, target: listeners, dropsJobOptions, timeoutMs: timeoutMs(timeout), signal };

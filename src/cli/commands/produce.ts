@@ -4,7 +4,7 @@ import type { Readable } from "node:stream";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import { systemClock } from "../../base/system-ports.js";
-import { formatBytes } from "../../config/units.js";
+import { formatBytes } from "../../server/config/units.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { interruption } from "../command-line/signals.js";
@@ -155,7 +155,7 @@ function lineFormat(field: string | undefined, separator: string | undefined, ar
 
 /** @throws QuireError INVALID_FIELD */
 async function inputEncoding(name: string, format: LineFormat): Promise<string> {
-  if (name.toLowerCase() !== "binary") return (await import("../../config/decoder.js")).encodingNamed(name);
+  if (name.toLowerCase() !== "binary") return (await import("../../server/config/decoder.js")).encodingNamed(name);
   if (format.kind === "field" || format.kind === "record") {
     throw new QuireError("INVALID_FIELD", "the lines are JSON, which is text; leave out --encoding binary");
   }

@@ -1,7 +1,7 @@
 import { JOB_STATES } from "../../base/queues/job-states.js";
 import type { QueueDescription } from "../../client/index.js";
 import { formatOldest, formatReported, formatWorkers, queueCondition } from "../../console/web/model/queues.js";
-import { amqpQueueCell, amqpQueueHead } from "../amqp/amqp-queue-text.js";
+import { amqpQueueCell, amqpQueueHead } from "../../protocols/amqp/tools/commands/amqp-queue-text.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";

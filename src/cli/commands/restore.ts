@@ -1,8 +1,8 @@
-import type { RestoreChoices } from "../../backup/restore-plan.js";
 import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
 import { formatBytes } from "../../base/text/format.js";
 import type { Quire } from "../../client/index.js";
+import type { RestoreChoices } from "../../tools/backup/restore-plan.js";
 import { destinationArgument, openStore, storeOptions } from "../backup/open-store.js";
 import { command } from "../command-line/command.js";
 import { interruption } from "../command-line/signals.js";
@@ -63,12 +63,12 @@ export const restoreCommand = command({
     }
     // Loaded only here, because `--help` does not need gRPC.
     const [{ Destination }, { pointAt, pointOf }, { planRestore }, { planFacts, planText }, { runRestore }, { leftOutOfRestore }] = await Promise.all([
-      import("../../backup/destination.js"),
-      import("../../backup/restore-point.js"),
-      import("../../backup/restore-plan.js"),
+      import("../../tools/backup/destination.js"),
+      import("../../tools/backup/restore-point.js"),
+      import("../../tools/backup/restore-plan.js"),
       import("../backup/plan-text.js"),
-      import("../../backup/run-restore.js"),
-      import("../../backup/left-out-of-restore.js"),
+      import("../../tools/backup/run-restore.js"),
+      import("../../tools/backup/left-out-of-restore.js"),
     ]);
     const destination = new Destination(await openStore({ ...args, destination: args.destination }));
     const point = args.backup === undefined ? await pointAt(destination, timeMs ?? Number.POSITIVE_INFINITY) : pointOf(await destination.manifest(args.backup));

@@ -40,7 +40,7 @@ export const serverCommand = command({
 async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise<void> {
   const resolved = await resolveBrokerSettings(args, process.env);
   const { config } = resolved;
-  const { createLogger } = await import("../../observe/logger.js");
+  const { createLogger } = await import("../../server/observe/logger.js");
   const isOneOfSeveral = args["only"] !== undefined;
   if (!isOneOfSeveral) checkMachine(config);
   const logger = isOneOfSeveral ? createLogger(config.log).child({ broker: config.nodeId }) : createLogger(config.log);

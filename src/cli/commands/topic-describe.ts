@@ -1,5 +1,5 @@
 import type { Quire, ReplicaDescription, TopicDescription } from "../../client/index.js";
-import { amqpQueueRow } from "../amqp/amqp-queue-text.js";
+import { amqpQueueRow } from "../../protocols/amqp/tools/commands/amqp-queue-text.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";

@@ -1,4 +1,4 @@
-import { amqpQueueCell, amqpQueueHead } from "../amqp/amqp-queue-text.js";
+import { amqpQueueCell, amqpQueueHead } from "../../protocols/amqp/tools/commands/amqp-queue-text.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption, prefixOption } from "../options/shared-options.js";

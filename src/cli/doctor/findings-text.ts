@@ -1,5 +1,5 @@
-import type { Examination } from "../../doctor/examine.js";
-import type { Finding } from "../../doctor/finding.js";
+import type { Examination } from "../../tools/doctor/examine.js";
+import type { Finding } from "../../tools/doctor/finding.js";
 import { paragraph, plural, prose } from "../output/print.js";
 
 const LABELS: Readonly<Record<Finding["severity"], string>> = { ok: "ok", skipped: "-", warning: "WARNING", problem: "PROBLEM" };

@@ -2,8 +2,8 @@
 
 import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { isInternalTopic, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
-import { brokersText, listed } from "../../doctor/finding.js";
-import type { LossReport, PartitionReport } from "../../doctor/recovery/loss-report.js";
+import { brokersText, listed } from "../../tools/doctor/finding.js";
+import type { LossReport, PartitionReport } from "../../tools/doctor/recovery/loss-report.js";
 import { paragraph, plural, table } from "../output/print.js";
 
 const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");

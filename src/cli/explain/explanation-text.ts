@@ -1,6 +1,6 @@
 /** The output of `topic explain` for people. */
 import type { DurabilitySettings, Explanation } from "../../base/topics/explain-durability.js";
-import { formatDuration } from "../../config/units.js";
+import { formatDuration } from "../../server/config/units.js";
 import { paragraph, prose, table } from "../output/print.js";
 import type { CurrentTolerance } from "./current-tolerance.js";
 

@@ -1,7 +1,7 @@
 /** The texts of the files that `quire init` writes beside the certificates. */
 import { readFileSync } from "node:fs";
 import { stringify } from "yaml";
-import { clientsOf } from "../../config/listeners.js";
+import { clientsOf } from "../../server/config/listeners.js";
 import type { BrokerPlan, ClusterPlan } from "./cluster-plan.js";
 
 /** Quotes a value where YAML would misread it, such as an IPv6 address or a user named `true`. */

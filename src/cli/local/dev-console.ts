@@ -2,12 +2,12 @@
 
 import { systemClock } from "../../base/system-ports.js";
 import { delay } from "../../base/waiting.js";
-import { consolePorts } from "../../config/ports-of.js";
 import type { PlaygroundAction } from "../../console/playground.js";
 import { startConsoleServer } from "../../console/server/console-server.js";
-import type { BrokerProcess } from "../../local-cluster/broker-process.js";
-import type { LocalCluster } from "../../local-cluster/local-cluster.js";
-import { createLogger } from "../../observe/logger.js";
+import { consolePorts } from "../../server/config/ports-of.js";
+import { createLogger } from "../../server/observe/logger.js";
+import type { BrokerProcess } from "../../tools/local-cluster/broker-process.js";
+import type { LocalCluster } from "../../tools/local-cluster/local-cluster.js";
 import { printMessage } from "../output/print.js";
 import { LocalPlayground } from "./local-playground.js";
 

@@ -1,8 +1,8 @@
 import { assert } from "../../base/assert.js";
-import { AMQP_MANAGEMENT } from "../../config/listeners.js";
-import { flagOf, isSettingName, variableOf } from "../../config/settings.js";
-import type { LocalClusterOptions } from "../../local-cluster/local-cluster.js";
-import { checkPortBase } from "../../local-cluster/port-base.js";
+import { AMQP_MANAGEMENT } from "../../server/config/listeners.js";
+import { flagOf, isSettingName, variableOf } from "../../server/config/settings.js";
+import type { LocalClusterOptions } from "../../tools/local-cluster/local-cluster.js";
+import { checkPortBase } from "../../tools/local-cluster/port-base.js";
 import type { ChosenListener } from "../options/listener-options.js";
 import { openFlags } from "./open-settings.js";
 

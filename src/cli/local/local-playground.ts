@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { PLAYGROUND_ACTIONS, type Playground, type PlaygroundAction, type PlaygroundBroker } from "../../console/playground.js";
-import type { BrokerProcess } from "../../local-cluster/broker-process.js";
+import type { BrokerProcess } from "../../tools/local-cluster/broker-process.js";
 import { resumeOnExit } from "./resume-on-exit.js";
 
 /** Kills, pauses and starts the brokers of a local cluster. */

@@ -1,6 +1,6 @@
 /** Keeps the brokers of `quire dev` open and on loopback, although the environment or QUIRE_CONFIG holds settings for production. */
-import { AMQP_MANAGEMENT, isListenerAddress, type ListenerRow } from "../../config/listeners.js";
-import { flagOf, type SettingName, settingNames, settings, variableOf } from "../../config/settings.js";
+import { AMQP_MANAGEMENT, isListenerAddress, type ListenerRow } from "../../server/config/listeners.js";
+import { flagOf, type SettingName, settingNames, settings, variableOf } from "../../server/config/settings.js";
 
 /** `LocalCluster` itself sets the addresses on which the brokers listen. */
 const OVERRIDDEN = /^((tls|auth|jwt|audit|security)\.|(advertise|peerAdvertise|join)$)/;

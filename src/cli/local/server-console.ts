@@ -2,15 +2,15 @@
 import { QuireError } from "../../base/errors.js";
 import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
-import { httpPortTakenBy } from "../../config/contradictions.js";
-import { portsOf } from "../../config/ports-of.js";
-import type { Config, Resolved } from "../../config/settings.js";
 import type { ConsoleSecurity } from "../../console/console-security.js";
 import { BrokerConsole, CannotListenError } from "../../console/server/broker-console.js";
 import type { RunningBroker } from "../../node/broker.js";
-import { BrokerMetrics } from "../../observe/broker-metrics.js";
-import { measureRuntime } from "../../observe/runtime-metrics.js";
-import { CertificateFiles } from "../../tls/certificate-files.js";
+import { httpPortTakenBy } from "../../server/config/contradictions.js";
+import { portsOf } from "../../server/config/ports-of.js";
+import type { Config, Resolved } from "../../server/config/settings.js";
+import { BrokerMetrics } from "../../server/observe/broker-metrics.js";
+import { measureRuntime } from "../../server/observe/runtime-metrics.js";
+import { CertificateFiles } from "../../wire/tls/certificate-files.js";
 import { version } from "../command-line/version.js";
 
 export interface ServerConsole {

@@ -3,8 +3,8 @@ import { dirname, join } from "node:path";
 import { hostOf } from "../../base/address.js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import { folderNameOf, machineBrokers, nodeIdAt } from "../../config/machine-brokers.js";
-import type { Config } from "../../config/settings.js";
+import { folderNameOf, machineBrokers, nodeIdAt } from "../../server/config/machine-brokers.js";
+import type { Config } from "../../server/config/settings.js";
 
 /** Checks the files of a machine before any of its brokers starts. @throws QuireError INVALID_SETTING with one line for each problem */
 export function checkMachine(config: Config): void {

@@ -3,9 +3,9 @@ import { createInterface } from "node:readline";
 import { QuireError } from "../../base/errors.js";
 import type { Logger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
-import { machineBrokers } from "../../config/machine-brokers.js";
-import type { Config } from "../../config/settings.js";
 import { newBrokers } from "../../node/new-brokers.js";
+import { machineBrokers } from "../../server/config/machine-brokers.js";
+import type { Config } from "../../server/config/settings.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { type Child, type ChildEvents, Supervisor } from "./supervisor.js";
 

@@ -2,7 +2,7 @@
 
 import { printable } from "../../base/text/fit-text.js";
 import { formatByteRate, formatBytes, formatCount, formatDuration, formatRate, plural } from "../../base/text/format.js";
-import type { Mirror } from "../../mirror/mirror.js";
+import type { Mirror } from "../../tools/mirror/mirror.js";
 import { table } from "../output/print.js";
 
 export interface TopicReport {

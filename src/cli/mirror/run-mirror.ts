@@ -3,7 +3,7 @@
 import { QuireError } from "../../base/errors.js";
 import { printable } from "../../base/text/fit-text.js";
 import { pause } from "../../base/waiting.js";
-import type { Mirror } from "../../mirror/mirror.js";
+import type { Mirror } from "../../tools/mirror/mirror.js";
 import { endedOrAborted } from "../live/ended-or-aborted.js";
 import { repeat } from "../live/repeat.js";
 import { plural, print } from "../output/print.js";

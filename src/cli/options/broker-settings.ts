@@ -2,9 +2,9 @@
 
 import type { Options } from "yargs";
 import { QuireError } from "../../base/errors.js";
-import { machineBrokers } from "../../config/machine-brokers.js";
-import { resolve, show } from "../../config/resolve.js";
-import { flagOf, type Resolved, type SettingName, settingNames, settings } from "../../config/settings.js";
+import { machineBrokers } from "../../server/config/machine-brokers.js";
+import { resolve, show } from "../../server/config/resolve.js";
+import { flagOf, type Resolved, type SettingName, settingNames, settings } from "../../server/config/settings.js";
 
 export const brokerSettingOptions: Readonly<Record<string, Options>> = Object.fromEntries(
   settingNames.map((name) => {
@@ -49,6 +49,6 @@ async function resolveGiven(args: Readonly<Record<string, unknown>>, environment
   if (name === undefined) return resolve({ environment, flags });
   if (name === "") throw new QuireError("INVALID_SETTING", `${args["config"] === "" ? "--config" : "QUIRE_CONFIG"} is empty; name a file, or remove it`);
   // Loaded only for a file, because the YAML parser takes time to load.
-  const { readSettingsFile } = await import("../../config/read-file.js");
+  const { readSettingsFile } = await import("../../server/config/read-file.js");
   return resolve({ environment, flags, file: readSettingsFile(name) });
 }

@@ -2,7 +2,7 @@
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import type { JobPlace } from "../../client/index.js";
-import { formatDuration } from "../../config/units.js";
+import { formatDuration } from "../../server/config/units.js";
 import { durationOf } from "./unit-options.js";
 
 interface Bounds {

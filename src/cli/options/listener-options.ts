@@ -1,7 +1,7 @@
 /** The options `--NAME` and `--NAME-port-base` with which `quire dev` and `quire init` turn a listener on. */
 import type { Options } from "yargs";
-import { clientsOf, type ListenerRow, listeners, type ProtocolName } from "../../config/listeners.js";
-import { checkPortBase } from "../../local-cluster/port-base.js";
+import { clientsOf, type ListenerRow, listeners, type ProtocolName } from "../../server/config/listeners.js";
+import { checkPortBase } from "../../tools/local-cluster/port-base.js";
 
 export interface ChosenListener extends ListenerRow<ProtocolName> {
   readonly portBase: number;

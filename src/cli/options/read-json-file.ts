@@ -1,8 +1,8 @@
 import { createReadStream } from "node:fs";
 import { QuireError } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
-import { decoderOf } from "../../config/decoder.js";
-import { markedUnicode, unmarkedUnicode } from "../../config/unicode.js";
+import { decoderOf } from "../../server/config/decoder.js";
+import { markedUnicode, unmarkedUnicode } from "../../server/config/unicode.js";
 
 const FILE_BYTES_MAX = 256 * MIB;
 

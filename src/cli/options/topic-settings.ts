@@ -4,7 +4,7 @@ import { QuireError } from "../../base/errors.js";
 import { CLEANUPS, type CompactionSettings, compactionOf, hasRetention } from "../../base/topics/cleanup.js";
 import { TIMESTAMP_TYPES, usesAppendTime } from "../../base/topics/timestamp-type.js";
 import type { TopicDescription, TopicSettings } from "../../client/index.js";
-import { formatBytes, formatDuration } from "../../config/units.js";
+import { formatBytes, formatDuration } from "../../server/config/units.js";
 import { durationOf, sizeOf } from "./unit-options.js";
 
 const text = (describe: string) => ({ type: "string", requiresArg: true, describe }) as const;

@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
 import { hostOf } from "../../base/address.js";
 import { QuireError } from "../../base/errors.js";
-import type { Config } from "../../config/settings.js";
+import type { Config } from "../../server/config/settings.js";
 
 /** Longer than the time after which the probes themselves report a broker that hangs. */
 const TIMEOUT_MS = 8_000;

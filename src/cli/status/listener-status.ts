@@ -1,6 +1,6 @@
 /** What `quire cluster status` says about the listeners of the brokers. */
 import type { ClusterDescription } from "../../client/index.js";
-import { clientsOf, type ListenerRow, listeners } from "../../config/listeners.js";
+import { clientsOf, type ListenerRow, listeners } from "../../server/config/listeners.js";
 
 type Broker = Pick<ClusterDescription["brokers"][number], "nodeId" | "listeners">;
 

@@ -1,5 +1,5 @@
-import type { AmqpName } from "../../base/amqp/topology.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
+import type { AmqpName } from "../../protocols/amqp/model/topology.js";
 import { cleanupFrom, cleanupNumber, FlushMode, type TopicMessage, timestampTypeFrom, timestampTypeNumber } from "../../wire/messages/admin-messages.js";
 import type { CallLimits } from "../connection/calls.js";
 import { type ReplicaDescription, replicaDescription } from "./cluster-description.js";

@@ -1,9 +1,9 @@
 /** Names the routes that have authors, for the commands that copy them. */
 import { allows } from "../../base/access/access.js";
 import type { Authorship, WithAuthorship } from "../../base/access/authors.js";
-import type { AmqpName, BindingSpec } from "../../base/amqp/topology.js";
 import { AUTHORS_LEVEL } from "../../base/feature-level.js";
 import { namedThings } from "../../base/text/named-things.js";
+import type { AmqpName, BindingSpec } from "../../protocols/amqp/model/topology.js";
 import type { Quire } from "../index.js";
 
 type List<Fields> = readonly (Fields & WithAuthorship)[];

@@ -6,6 +6,7 @@ import { normalFilter } from "../../base/filters/filter.js";
 import { backupLimits, kafkaGroupLimits, limits } from "../../base/limits.js";
 import type { RenameTopic } from "../../base/queues/flow-link.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
+import { MqttBackupCalls } from "../../protocols/mqtt/client/mqtt-backup-calls.js";
 import type {
   BackupPartition,
   CapturedPartition,
@@ -22,7 +23,6 @@ import { type TopicDescription, topicDescription } from "../admin/topic-descript
 import { configureQueue, type QueueConfiguration } from "../queue/configure-queue.js";
 import { type StoredBatch, storedBatches } from "./chunk-codec.js";
 import { type BackupClient, LeaderCalls } from "./leader-calls.js";
-import { MqttBackupCalls } from "./mqtt-backup-calls.js";
 
 /** @internal */
 export type { BackupPartition, CapturedPartition };

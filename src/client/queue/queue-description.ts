@@ -1,7 +1,7 @@
-import type { AmqpName } from "../../base/amqp/topology.js";
 import { type Filter, normalFilter } from "../../base/filters/filter.js";
 import { keepingOf } from "../../base/queues/queue-settings.js";
 import { tenantLimitsOf } from "../../base/queues/tenant-limits.js";
+import type { AmqpName } from "../../protocols/amqp/model/topology.js";
 import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/messages/queue-messages.js";
 import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
 import type { KeepFinished, QueueLimits, QueueOptions, QueueRetries } from "./work-options.js";

@@ -1,7 +1,7 @@
 import { Worker } from "node:worker_threads";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
-import { describeError } from "../../observe/describe-error.js";
-import type { TlsMaterial } from "../../tls/tls-material.js";
+import { describeError } from "../../server/observe/describe-error.js";
+import type { TlsMaterial } from "../../wire/tls/tls-material.js";
 import type { BrokerSource } from "./broker-probes.js";
 import type { FromThread, ThreadOptions, ToThread } from "./thread-messages.js";
 

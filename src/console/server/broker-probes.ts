@@ -3,8 +3,8 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { systemClock } from "../../base/system-ports.js";
-import type { MetricFamily } from "../../observe/metric-family.js";
-import type { MetricsFormat } from "../../observe/metrics-text.js";
+import type { MetricFamily } from "../../server/observe/metric-family.js";
+import type { MetricsFormat } from "../../server/observe/metrics-text.js";
 import { preferred } from "./accept.js";
 
 export interface BrokerState {
@@ -74,7 +74,7 @@ async function readMetrics(broker: BrokerSource, format: MetricsFormat, isCompre
   const families = await within(METRICS_TIMEOUT_MS, broker.metrics());
   if (families === undefined) return undefined;
   // Loaded at the first request, because a broker without monitoring does not need its 10 MB.
-  const { formatMetrics } = await import("../../observe/metrics-text.js");
+  const { formatMetrics } = await import("../../server/observe/metrics-text.js");
   const { contentType, text } = await formatMetrics(families, format);
   return { contentType, content: isCompressed ? await promisify(gzip)(text) : Buffer.from(text) };
 }

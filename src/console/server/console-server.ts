@@ -6,7 +6,7 @@ import { KIB } from "../../base/limits.js";
 import type { PortDirectory } from "../../base/port-directory.js";
 import type { Logger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
-import { ProtocolGate } from "../../wrong-port/protocol-gate.js";
+import { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
 import type { ConsoleApi } from "../api/console-api.js";
 import type { ApiError } from "../api/messages.js";
 import { type ConsoleSecurity, NO_SECURITY } from "../console-security.js";

@@ -2,7 +2,7 @@
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { assert } from "../../base/assert.js";
 import type { Logger } from "../../base/ports.js";
-import { describeError } from "../../observe/describe-error.js";
+import { describeError } from "../../server/observe/describe-error.js";
 import { startConsoleServer } from "./console-server.js";
 import type { HttpsOptions } from "./serve-https.js";
 import type { Answers, FromThread, ThreadOptions, ToThread } from "./thread-messages.js";

@@ -2,9 +2,9 @@ import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import type { Logger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
-import { limitFailureLog } from "../../tls/failure-log.js";
-import { type PortTls, TlsGate } from "../../tls/tls-gate.js";
-import type { ProtocolGate } from "../../wrong-port/protocol-gate.js";
+import { limitFailureLog } from "../../wire/tls/failure-log.js";
+import { type PortTls, TlsGate } from "../../wire/tls/tls-gate.js";
+import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
 import type { ApiError } from "../api/messages.js";
 
 export type HttpsOptions = Pick<PortTls, "source" | "acceptsPlaintext">;

@@ -1,8 +1,8 @@
 /** The messages between a broker and the thread that serves its console. */
 
 import type { PortDirectory } from "../../base/port-directory.js";
-import type { MetricFamily } from "../../observe/metric-family.js";
-import type { TlsMaterial } from "../../tls/tls-material.js";
+import type { MetricFamily } from "../../server/observe/metric-family.js";
+import type { TlsMaterial } from "../../wire/tls/tls-material.js";
 import type { ConsoleSecurity } from "../console-security.js";
 import type { BrokerState } from "./broker-probes.js";
 

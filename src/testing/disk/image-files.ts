@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import type { FileSystemSpace, Files, OpenFile, OpenMode } from "../../storage/files.js";
+import type { FileSystemSpace, Files, OpenFile, OpenMode } from "../../core/storage/files.js";
 import { type DiskImage, type Fault, failure } from "./disk-image.js";
 import type { Below, Inode } from "./inode.js";
 

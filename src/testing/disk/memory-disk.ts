@@ -1,8 +1,8 @@
 import { MIB } from "../../base/limits.js";
-import type { Database, Databases } from "../../storage/database/database.js";
-import { openStoreIn } from "../../storage/database/level-store.js";
-import type { Files } from "../../storage/files.js";
-import type { OpenStore } from "../../storage/replica-store.js";
+import type { Database, Databases } from "../../core/storage/database/database.js";
+import { openStoreIn } from "../../core/storage/database/level-store.js";
+import type { Files } from "../../core/storage/files.js";
+import type { OpenStore } from "../../core/storage/replica-store.js";
 import type { SimProcess } from "../kernel/sim-process.js";
 import { DiskImage } from "./disk-image.js";
 import { type Call, type Done, ImageFiles } from "./image-files.js";

@@ -1,5 +1,5 @@
-import { decodePeerMessage } from "../../links/peer-message-codec.js";
-import { peerService } from "../../links/peer-service.js";
+import { decodePeerMessage } from "../../core/links/peer-message-codec.js";
+import { peerService } from "../../core/links/peer-service.js";
 import type { SimProcess } from "../kernel/sim-process.js";
 import type { ClientCall } from "./client-call.js";
 import type { NetworkContext } from "./link.js";

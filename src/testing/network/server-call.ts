@@ -206,7 +206,7 @@ export class UnaryServerCall extends ServerCall {
 /** A server stream or a bidirectional one. */
 export class StreamServerCall extends ServerCall {
   request: unknown;
-  /** How many messages a paused call reads ahead, as in Node's streams; `src/listener/grpc/server-stream.ts` lowers it. */
+  /** How many messages a paused call reads ahead, as in Node's streams; `src/server/listener/grpc/server-stream.ts` lowers it. */
   readonly _readableState: { highWaterMark: number };
   readonly #incoming: Incoming;
   #pendingStatus: StatusObject = okStatus();

@@ -1,8 +1,8 @@
 import type { ChannelOptions } from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import type { ByteSocket } from "../../listener/socket-port.js";
 import type { BrokerPorts } from "../../node/broker-ports.js";
+import type { ByteSocket } from "../../server/listener/socket-port.js";
 import type { Channel } from "../../wire/transport.js";
 import type { RandomStream } from "../kernel/random-stream.js";
 import type { SimProcess } from "../kernel/sim-process.js";

@@ -1,5 +1,5 @@
-import type { ListeningPort, ListenOptions } from "../../listener/socket-port.js";
-import { PLAINTEXT } from "../../tls/connection-security.js";
+import type { ListeningPort, ListenOptions } from "../../server/listener/socket-port.js";
+import { PLAINTEXT } from "../../wire/tls/connection-security.js";
 import type { SimProcess } from "../kernel/sim-process.js";
 import type { Acceptor, ServerNetwork } from "./sim-server.js";
 import { SimSocket, SOCKET_OWNER, type SocketNetwork } from "./sim-socket.js";

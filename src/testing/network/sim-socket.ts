@@ -1,6 +1,6 @@
 import { Duplex } from "node:stream";
 import { KIB } from "../../base/limits.js";
-import type { ByteSocket } from "../../listener/socket-port.js";
+import type { ByteSocket } from "../../server/listener/socket-port.js";
 import type { SimProcess } from "../kernel/sim-process.js";
 import type { Endpoint, EndpointOwner, StreamEnd } from "./endpoint.js";
 import type { StreamFrame } from "./http2-frames.js";

@@ -1,15 +1,15 @@
 /** The messages of amqp.proto, and their conversions for both sides. */
 
-import { amqpLimits } from "../../base/amqp/amqp-limits.js";
-import type { AmqpKind, AmqpObject, AmqpQueueDescription, AmqpSpecs } from "../../base/amqp/descriptions.js";
-import type { FieldTable } from "../../base/amqp/field-table.js";
-import { ttlPeriod } from "../../base/amqp/queue-ttl.js";
-import { encodeTable, readTable } from "../../base/amqp/table-codec.js";
-import { jsonOfTable, tableOfJson } from "../../base/amqp/table-json.js";
-import type { BindingSpec, ExchangeType, FormerTtl, PolicySpec, QueueType } from "../../base/amqp/topology.js";
 import { QuireError } from "../../base/errors.js";
 import { isJsonObject } from "../../base/is-json-object.js";
 import { shown } from "../../base/shown.js";
+import { amqpLimits } from "../../protocols/amqp/model/amqp-limits.js";
+import type { AmqpKind, AmqpObject, AmqpQueueDescription, AmqpSpecs } from "../../protocols/amqp/model/descriptions.js";
+import type { FieldTable } from "../../protocols/amqp/model/field-table.js";
+import { ttlPeriod } from "../../protocols/amqp/model/queue-ttl.js";
+import { encodeTable, readTable } from "../../protocols/amqp/model/table-codec.js";
+import { jsonOfTable, tableOfJson } from "../../protocols/amqp/model/table-json.js";
+import type { BindingSpec, ExchangeType, FormerTtl, PolicySpec, QueueType } from "../../protocols/amqp/model/topology.js";
 import type { GeneratedMessage } from "./generated-message.js";
 import type { Init } from "./messages.js";
 

@@ -2,9 +2,9 @@ import type { Http2Server, Http2Session, IncomingHttpHeaders, ServerHttp2Session
 import type { Socket } from "node:net";
 import { type ChannelOptions, ServerInterceptingCall, type ServerInterceptor, type ServiceDefinition } from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
-import { type ConnectionSecurity, PLAINTEXT, securityOf } from "../../tls/connection-security.js";
-import { TlsGate } from "../../tls/tls-gate.js";
 import { FORWARDED_KEY } from "../forwarding.js";
+import { type ConnectionSecurity, PLAINTEXT, securityOf } from "../tls/connection-security.js";
+import { TlsGate } from "../tls/tls-gate.js";
 import type { ServerSecurity } from "../transport.js";
 import { setConnection } from "./call-connection.js";
 import { closeWhenIdle } from "./close-when-idle.js";

@@ -1,4 +1,4 @@
-/** The limits that bound what a client can cost before it has logged in. `tls/tls-gate.ts` has those before the end of the handshake. */
+/** The limits that bound what a client can cost before it has logged in. `wire/tls/tls-gate.ts` has those before the end of the handshake. */
 import { KIB, MIB } from "../../base/limits.js";
 import type { UnfinishedLimits } from "./unfinished-requests.js";
 

@@ -1,5 +1,5 @@
 /** Removes from an answer what two correct brokers need not share: texts of errors, times, the order of headers, and unused flags of confirms. */
-import type { Field, FieldTable, FieldValue } from "../../../src/base/amqp/field-table.js";
+import type { Field, FieldTable, FieldValue } from "../../../src/protocols/amqp/model/field-table.js";
 import type { Received } from "../../support/amqp/raw-client.js";
 import { shown } from "./operation.js";
 

@@ -1,8 +1,8 @@
 /** The operations that are not generated, each with its reason. Every other answer must be equal. */
-import { fieldOf, stringOf } from "../../../src/base/amqp/field-table.js";
-import { queueRulesOf } from "../../../src/base/amqp/queue-rules.js";
-import { keysIn } from "../../../src/base/amqp/routing-keys.js";
-import type { QueueRules } from "../../../src/base/amqp/topology.js";
+import { fieldOf, stringOf } from "../../../src/protocols/amqp/model/field-table.js";
+import { queueRulesOf } from "../../../src/protocols/amqp/model/queue-rules.js";
+import { keysIn } from "../../../src/protocols/amqp/model/routing-keys.js";
+import type { QueueRules } from "../../../src/protocols/amqp/model/topology.js";
 import type { Model, QueueModel } from "./model.js";
 import { connectionOf, type Operation } from "./operation.js";
 

@@ -1,5 +1,5 @@
-import { type Field, fieldOf, longField, textField } from "../../../src/base/amqp/field-table.js";
-import type { Method } from "../../../src/protocols/amqp/codec/methods.js";
+import type { Method } from "../../../src/protocols/amqp/listener/codec/methods.js";
+import { type Field, fieldOf, longField, textField } from "../../../src/protocols/amqp/model/field-table.js";
 import { methodOf } from "../../support/amqp/raw-client.js";
 import { Dice } from "./dice.js";
 import { isExcluded } from "./exclusions.js";

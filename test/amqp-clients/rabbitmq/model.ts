@@ -1,5 +1,5 @@
-import { fieldOf, stringOf } from "../../../src/base/amqp/field-table.js";
-import type { Method } from "../../../src/protocols/amqp/codec/methods.js";
+import type { Method } from "../../../src/protocols/amqp/listener/codec/methods.js";
+import { fieldOf, stringOf } from "../../../src/protocols/amqp/model/field-table.js";
 import type { Received } from "../../support/amqp/raw-client.js";
 import { CHANNELS, connectionOf, type Names, type Operation } from "./operation.js";
 

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { freePorts } from "../../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { CLIENT_FOLDER } from "../../support/outside-clients/client-stage.js";
 import { until } from "../../support/until.js";
 

@@ -1,6 +1,6 @@
 /** Random tables and properties. A few of them are invalid. */
-import { type Field, type FieldTable, type FieldValue, longField, textField } from "../../../src/base/amqp/field-table.js";
-import type { MessageProperties } from "../../../src/base/amqp/message.js";
+import { type Field, type FieldTable, type FieldValue, longField, textField } from "../../../src/protocols/amqp/model/field-table.js";
+import type { MessageProperties } from "../../../src/protocols/amqp/model/message.js";
 import type { Dice } from "./dice.js";
 
 /** No run lasts this long. */

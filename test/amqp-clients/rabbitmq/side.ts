@@ -1,7 +1,7 @@
 import { connect } from "node:net";
 import { splitAddress } from "../../../src/base/address.js";
-import { textField } from "../../../src/base/amqp/field-table.js";
-import { METHODS, type Method, type MethodKind } from "../../../src/protocols/amqp/codec/methods.js";
+import { METHODS, type Method, type MethodKind } from "../../../src/protocols/amqp/listener/codec/methods.js";
+import { textField } from "../../../src/protocols/amqp/model/field-table.js";
 import { Closed, type Fields, RawClient, type Received } from "../../support/amqp/raw-client.js";
 import { comparable } from "./comparable.js";
 import type { Model } from "./model.js";

@@ -7,7 +7,7 @@ import { clusterFileSchema, parseClusterFile } from "../../../src/cli/cluster-fi
 import { exportCluster, exportText } from "../../../src/cli/cluster-file/export-cluster.js";
 import { planChanges } from "../../../src/cli/cluster-file/plan-changes.js";
 import { QuireError } from "../../../src/client/index.js";
-import { tableNames } from "../../../src/outbox/table-names.js";
+import { tableNames } from "../../../src/client/outbox/table-names.js";
 import { startMemoryCluster } from "../../support/memory-cluster.js";
 
 const EVERYTHING = `

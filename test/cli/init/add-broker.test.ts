@@ -4,8 +4,8 @@ import { appendFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { readSettingsFile } from "../../../src/config/read-file.js";
-import { resolve } from "../../../src/config/resolve.js";
+import { readSettingsFile } from "../../../src/server/config/read-file.js";
+import { resolve } from "../../../src/server/config/resolve.js";
 import { Workspace } from "../certs/workspace.js";
 
 const fileOf = (space: Workspace, nodeId: number): string => join(space.root, `broker-${nodeId}`, "quire.yaml");

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { namesIn } from "../../../src/cli/certs/files.js";
-import { readSettingsFile } from "../../../src/config/read-file.js";
-import { resolve } from "../../../src/config/resolve.js";
-import type { Config } from "../../../src/config/settings.js";
+import { readSettingsFile } from "../../../src/server/config/read-file.js";
+import { resolve } from "../../../src/server/config/resolve.js";
+import type { Config } from "../../../src/server/config/settings.js";
 import { Workspace } from "../certs/workspace.js";
 
 const configIn = (path: string): Config => resolve({ file: readSettingsFile(path) }).config;

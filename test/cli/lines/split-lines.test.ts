@@ -6,7 +6,7 @@ import fc from "fast-check";
 import iconv from "iconv-lite";
 import { decodeText } from "../../../src/cli/lines/decode-text.js";
 import { binaryLines, decodedLines } from "../../../src/cli/lines/split-lines.js";
-import { encodingNamed } from "../../../src/config/decoder.js";
+import { encodingNamed } from "../../../src/server/config/decoder.js";
 
 async function* textLines(input: AsyncIterable<Buffer | string>, stated?: string, bytesMax?: number) {
   yield* decodedLines(await decodeText(input, stated), bytesMax);

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { LocalPlayground } from "../../../src/cli/local/local-playground.js";
 import { connect } from "../../../src/client/index.js";
-import { BrokerProcess } from "../../../src/local-cluster/broker-process.js";
-import { freePorts } from "../../../src/local-cluster/free-ports.js";
+import { BrokerProcess } from "../../../src/tools/local-cluster/broker-process.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { pretendPlatform } from "../../support/pretend-platform.js";
 import { until } from "../../support/until.js";
 

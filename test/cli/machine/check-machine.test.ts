@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { checkMachine } from "../../../src/cli/machine/check-machine.js";
-import { resolve } from "../../../src/config/resolve.js";
+import { encodeCheckedJson } from "../../../src/core/storage/checked-json.js";
 import { newBrokers } from "../../../src/node/new-brokers.js";
-import { encodeCheckedJson } from "../../../src/storage/checked-json.js";
+import { resolve } from "../../../src/server/config/resolve.js";
 
 const check = (content: object): void => checkMachine(resolve({ file: { name: "quire.yaml", content } }).config);
 

@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { BrokerProcess } from "../../../src/local-cluster/broker-process.js";
-import { freePorts } from "../../../src/local-cluster/free-ports.js";
+import { BrokerProcess } from "../../../src/tools/local-cluster/broker-process.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { until } from "../../support/until.js";
 
 test("if the first broker cannot use its folder, no new broker starts, and the log says what the folder must keep", async (context) => {

@@ -8,7 +8,7 @@ import { inspect, promisify } from "node:util";
 import * as grpc from "@grpc/grpc-js";
 import { type ConnectOptions, connect, type QuireError } from "../../../src/client/index.js";
 import { resolveOptions } from "../../../src/client/options/connect-options.js";
-import { freePorts } from "../../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { clusterService, securityService } from "../../../src/wire/services.js";
 import { type CertificateFiles, makeCertificates } from "../../support/certificates.js";
 import { until } from "../../support/until.js";

@@ -4,7 +4,7 @@ import { QuireError } from "../../../src/base/errors.js";
 import { text } from "../../../src/client/index.js";
 import type { FetchedBatch } from "../../../src/client/read/partition-subscription.js";
 import { StartTimeFilter } from "../../../src/client/read/start-time-filter.js";
-import { keyedBatch } from "../../broker/compaction/compacted-cluster.js";
+import { keyedBatch } from "../../core/broker/compaction/compacted-cluster.js";
 import { connected } from "../harness.js";
 
 for (const compression of ["none", "gzip"] as const)

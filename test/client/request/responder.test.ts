@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
 import type { Job } from "../../../src/client/queue/job.js";
 import { type ResponderParts, respond } from "../../../src/client/request/responder.js";
-import { ManualClock } from "../../cluster/manual-clock.js";
+import { ManualClock } from "../../core/cluster/manual-clock.js";
 import { until } from "../../support/until.js";
 import { clusterWithTopic } from "../../testing/support.js";
 import { gate } from "../harness.js";

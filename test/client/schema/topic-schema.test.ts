@@ -6,7 +6,7 @@ import * as v from "valibot";
 import { z } from "zod";
 import { silentLogger } from "../../../src/base/ports.js";
 import { json, type Quire, type QuireError, type ReceivedRecord, type StandardSchema, type Topic } from "../../../src/client/index.js";
-import { Outbox } from "../../../src/outbox/index.js";
+import { Outbox } from "../../../src/client/outbox/index.js";
 import { startTestCluster, type TestCluster } from "../../../src/testing/index.js";
 import { until as waitUntil } from "../../support/until.js";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { BrokerConsole, CannotListenError } from "../../../src/console/server/broker-console.js";
-import type { MetricFamily } from "../../../src/observe/metric-family.js";
+import type { MetricFamily } from "../../../src/server/observe/metric-family.js";
 import { gate } from "../../client/harness.js";
 import { FakeClock } from "../../support/fake-clock.js";
 import { recordingLogger } from "../../support/recording-logger.js";

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { adviceOf } from "../../../src/console/web/model/advice.js";
 
 test("the console offers every command that a problem advises, except those that need a broker's machine or a choice between two clusters", () => {
-  const folder = "src/statistics/problems";
+  const folder = "src/server/statistics/problems";
   const remedies = readdirSync(folder).flatMap(
     (file) =>
       readFileSync(`${folder}/${file}`, "utf8")

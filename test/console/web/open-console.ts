@@ -1,6 +1,6 @@
 import type { TestContext } from "node:test";
 import type { BrowserContextOptions, Page } from "playwright-core";
-import { freePorts } from "../../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { openPage, SharedPage } from "../../support/browser.js";
 import { type MockOptions, type MockServer, startMockServer } from "./mock-server.js";
 

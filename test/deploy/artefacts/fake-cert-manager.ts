@@ -1,5 +1,5 @@
 import { createAuthority, createKey, type Holder, issueCertificate } from "../../../src/cli/certs/certificate.js";
-import { BROKER_URI_PREFIX } from "../../../src/tls/certificate-names.js";
+import { BROKER_URI_PREFIX } from "../../../src/wire/tls/certificate-names.js";
 import type { ControlPlane } from "./control-plane.js";
 import { run } from "./tools.js";
 

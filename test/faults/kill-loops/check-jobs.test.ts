@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { leaseId } from "../../../src/broker/queues/state/lease-id.js";
+import { leaseId } from "../../../src/core/broker/queues/state/lease-id.js";
 import { checkJobs, type GroupRun, type WorkerAction } from "./check-jobs.js";
 
 /** Each call is `OFFSET ATTEMPT TERM KIND…`, and begins when the one before it has ended. All jobs have one key. */

@@ -1,7 +1,7 @@
 /** The ledger of the kill loop for queue groups: compares what workers did with what was sent, and with what the cluster has counted. */
 
-import { termOfLease } from "../../../src/broker/queues/state/lease-id.js";
 import type { JobVerdict, QueueDescription } from "../../../src/client/index.js";
+import { termOfLease } from "../../../src/core/broker/queues/state/lease-id.js";
 import type { PlacedRecord } from "./check-deliveries.js";
 
 const FAILURES_MAX = 3;

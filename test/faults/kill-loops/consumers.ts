@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, text } from "../../../src/client/index.js";
-import type { LocalCluster } from "../../../src/local-cluster/local-cluster.js";
+import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.js";
 import { type ConsumerAction, checkDeliveries, type DeliveryResult } from "./check-deliveries.js";
 import { ConsumerProcess } from "./consumer-process.js";
 import { FaultLoop, SESSION_MS } from "./fault-loop.js";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { untilClusterComplete } from "../../../src/cli/status/until-complete.js";
-import type { LocalCluster } from "../../../src/local-cluster/local-cluster.js";
+import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.js";
 import type { ConsumerFault } from "./check-deliveries.js";
 import { type MemberProcess, nowMs } from "./member-process.js";
 

@@ -1,8 +1,8 @@
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { median } from "../../../src/bench/statistics.js";
 import { text } from "../../../src/client/index.js";
-import type { LocalCluster } from "../../../src/local-cluster/local-cluster.js";
+import { median } from "../../../src/tools/bench/statistics.js";
+import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.js";
 import { checkTransfers, type Posting, type TransferAction, type TransferResult } from "./check-transfers.js";
 import { FaultLoop } from "./fault-loop.js";
 import { inMs, type KillLoopOptions, list, type PrintFigure } from "./kill-loop.js";

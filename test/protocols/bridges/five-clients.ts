@@ -7,7 +7,7 @@ import { type Quire, text } from "../../../src/client/index.js";
 import { STEADY_LEADERS } from "../../support/in-process-cluster.js";
 import { MqttCluster } from "../../support/mqtt/mqtt-cluster.js";
 import { until, WAIT_MS_MAX } from "../../support/until.js";
-import { ShareClient, Type } from "../kafka/share-groups/share-client.js";
+import { ShareClient, Type } from "../kafka/listener/share-groups/share-client.js";
 
 export interface Sent {
   readonly key: string | Buffer;

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { type ConnectionOptions, connect } from "node:tls";
 import { splitAddress } from "../../../src/base/address.js";
-import { textField } from "../../../src/base/amqp/field-table.js";
 import { limits } from "../../../src/base/limits.js";
+import { textField } from "../../../src/protocols/amqp/model/field-table.js";
 import { Closed, type OpenOptions, RawClient } from "../../support/amqp/raw-client.js";
 import { type Driver, Refusal, type RefusalKind, type Subscription } from "./driver.js";
 

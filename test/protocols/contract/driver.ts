@@ -1,7 +1,7 @@
 /** What the contract suite needs from a protocol. A driver is a minimal client: it neither retries a refusal nor connects again. */
 import type { Permission } from "../../../src/base/access/access.js";
 import type { Quire } from "../../../src/client/index.js";
-import type { ProtocolName } from "../../../src/config/listeners.js";
+import type { ProtocolName } from "../../../src/server/config/listeners.js";
 
 export interface Driver {
   readonly name: string;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { QuireError } from "../../../src/base/errors.js";
-import { FetchClient } from "../../../src/protocols/kafka/client/generated/fetch.js";
-import { ProduceClient } from "../../../src/protocols/kafka/client/generated/produce.js";
-import { KafkaConnection } from "../../../src/protocols/kafka/client/kafka-connection.js";
-import { saslLogin } from "../../../src/protocols/kafka/client/sasl-login.js";
 import { ErrorCode } from "../../../src/protocols/kafka/protocol/error-codes.js";
+import { FetchClient } from "../../../src/protocols/kafka/tools/wire-client/generated/fetch.js";
+import { ProduceClient } from "../../../src/protocols/kafka/tools/wire-client/generated/produce.js";
+import { KafkaConnection } from "../../../src/protocols/kafka/tools/wire-client/kafka-connection.js";
+import { saslLogin } from "../../../src/protocols/kafka/tools/wire-client/sasl-login.js";
 import { kafkaBatch, kafkaRecord, recordsOfKafkaBatch } from "../../support/kafka-records.js";
 import { WAIT_MS_MAX } from "../../support/until.js";
 import { type Driver, Refusal, type RefusalKind } from "./driver.js";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { connect } from "node:tls";
 import { splitAddress } from "../../../src/base/address.js";
-import { Code } from "../../../src/protocols/mqtt/reason-codes.js";
+import { Code } from "../../../src/protocols/mqtt/listener/reason-codes.js";
 import { Closed, RawClient } from "../../support/mqtt/raw-client.js";
 import { type Driver, Refusal, type RefusalKind, type Subscription } from "./driver.js";
 

@@ -1,6 +1,6 @@
 /** Each subscription has a group of its own, so that it gets all records. */
 import assert from "node:assert/strict";
-import { Code, messagingService, type Status } from "../../../src/protocols/rocketmq/messages.js";
+import { Code, messagingService, type Status } from "../../../src/protocols/rocketmq/listener/messages.js";
 import { signedHeaders } from "../../support/rocketmq/signed-headers.js";
 import { type Driver, Refusal, type RefusalKind } from "./driver.js";
 import { GrpcConnection } from "./grpc-connection.js";

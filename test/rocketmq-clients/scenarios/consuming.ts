@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { consumeLimits } from "../../../src/protocols/rocketmq/consume/consume-limits.js";
+import { consumeLimits } from "../../../src/protocols/rocketmq/listener/consume/consume-limits.js";
 import { until } from "../../support/until.js";
 import type { Driver, Received, Target } from "../driver.js";
 import { LONG_SECONDS, next, outcomeOf, type Scenario } from "./scenario.js";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { offset } from "../../../src/base/ids.js";
-import { GroupOffsetTable } from "../../../src/broker/group-offsets/group-offset-table.js";
-import type { GroupOffsetChange } from "../../../src/broker/group-offsets/group-offsets-entry.js";
+import { GroupOffsetTable } from "../../../src/core/broker/group-offsets/group-offset-table.js";
+import type { GroupOffsetChange } from "../../../src/core/broker/group-offsets/group-offsets-entry.js";
 import { AppliedGroupOffsets } from "./applied-group-offsets.js";
 
 const GROUP = "billing";

@@ -1,5 +1,5 @@
-import type { GroupOffset } from "../../../src/broker/group-offsets/group-offset-table.js";
-import type { GroupOffsetChange, GroupOffsetsEntry } from "../../../src/broker/group-offsets/group-offsets-entry.js";
+import type { GroupOffset } from "../../../src/core/broker/group-offsets/group-offset-table.js";
+import type { GroupOffsetChange, GroupOffsetsEntry } from "../../../src/core/broker/group-offsets/group-offsets-entry.js";
 import type { Problem } from "./violation.js";
 
 /** The state of a consumer group in a partition. Without an offset, it has committed none. */
@@ -42,7 +42,7 @@ type Table = Pick<ReadonlyMap<string, GroupOffset>, "get"> & { readonly size: nu
 
 /**
  * The committed offsets of all consumer groups in a partition at each log index, according to the applied entries. It
- * implements the rules of `src/broker/group-offsets/group-offset-table.ts` a second time, to compare all replicas with
+ * implements the rules of `src/core/broker/group-offsets/group-offset-table.ts` a second time, to compare all replicas with
  * it, also after failovers, snapshots and restarts.
  */
 export class AppliedGroupOffsets {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { offset } from "../../../src/base/ids.js";
-import { ProducerTable } from "../../../src/broker/producers/producer-table.js";
+import { ProducerTable } from "../../../src/core/broker/producers/producer-table.js";
 import { AppliedProducers } from "./applied-producers.js";
 
 interface Batch {

@@ -1,7 +1,7 @@
 import { type LogIndex, logIndex, type NodeId, type ReplicaSetId, term } from "../../../src/base/ids.js";
-import type { HardState, LogPosition } from "../../../src/consensus/types.js";
-import type { LocalReplica } from "../../../src/replica/replica.js";
-import type { ReplicaEnvelope } from "../../../src/replica/replica-ports.js";
+import type { HardState, LogPosition } from "../../../src/core/consensus/types.js";
+import type { LocalReplica } from "../../../src/core/replica/replica.js";
+import type { ReplicaEnvelope } from "../../../src/core/replica/replica-ports.js";
 import type { Acknowledgement } from "./observations.js";
 import { ReplicaSetChecker } from "./replica-set-checker.js";
 import type { RecordOptions } from "./replica-set-record.js";

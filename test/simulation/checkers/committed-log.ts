@@ -1,6 +1,6 @@
 import { indexPlus, type LogIndex, logIndex, type Offset, offset, type Term, term } from "../../../src/base/ids.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import type { LogPosition } from "../../../src/consensus/types.js";
+import type { LogPosition } from "../../../src/core/consensus/types.js";
 import { CommittedProducers } from "./committed-producers.js";
 import type { KnownEntries, KnownEntry } from "./known-entries.js";
 import { ReplicaLog } from "./replica-log.js";

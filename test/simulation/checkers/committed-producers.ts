@@ -1,4 +1,4 @@
-import type { BatchPart } from "../../../src/broker/formats/merged-index.js";
+import type { BatchPart } from "../../../src/core/broker/formats/merged-index.js";
 import type { EntryFacts } from "./observations.js";
 
 interface Producer {

@@ -1,4 +1,4 @@
-import { SeededRandom } from "../../consensus/seeded-random.js";
+import { SeededRandom } from "../../core/consensus/seeded-random.js";
 import type { FinalRead, History, Poll, ReadRecord, Seek, Send, Trim } from "./client-history.js";
 
 export interface HistorySketch {

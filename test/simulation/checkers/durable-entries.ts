@@ -1,10 +1,10 @@
 import type { LogIndex } from "../../../src/base/ids.js";
 import type { Frame } from "../../../src/base/records/frame.js";
 import { contentAt, frameBytes, isContentIntact, readFrameHeader } from "../../../src/base/records/frame-codec.js";
-import type { LogPosition } from "../../../src/consensus/types.js";
-import type { Log } from "../../../src/storage/log.js";
-import type { ReplicaRecord } from "../../../src/storage/replica-store.js";
-import { segmentName } from "../../../src/storage/segments/segment.js";
+import type { LogPosition } from "../../../src/core/consensus/types.js";
+import type { Log } from "../../../src/core/storage/log.js";
+import type { ReplicaRecord } from "../../../src/core/storage/replica-store.js";
+import { segmentName } from "../../../src/core/storage/segments/segment.js";
 import type { DurableDisk, DurableJournal } from "./durable-journal.js";
 
 interface Place extends LogPosition {

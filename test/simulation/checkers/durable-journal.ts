@@ -1,9 +1,9 @@
 import { logIndex, type Term } from "../../../src/base/ids.js";
-import type { LogPosition } from "../../../src/consensus/types.js";
-import { GROUP_HEADER_BYTES, JOURNAL_HEADER_BYTES, PART_BYTES, readFrames, readGroup } from "../../../src/storage/journal/journal-codec.js";
-import { journalName, journalNumber } from "../../../src/storage/journal/journal-list.js";
-import type { ReplicaRecord } from "../../../src/storage/replica-store.js";
-import { logKeyOf } from "../../../src/storage/replica-store.js";
+import type { LogPosition } from "../../../src/core/consensus/types.js";
+import { GROUP_HEADER_BYTES, JOURNAL_HEADER_BYTES, PART_BYTES, readFrames, readGroup } from "../../../src/core/storage/journal/journal-codec.js";
+import { journalName, journalNumber } from "../../../src/core/storage/journal/journal-list.js";
+import type { ReplicaRecord } from "../../../src/core/storage/replica-store.js";
+import { logKeyOf } from "../../../src/core/storage/replica-store.js";
 
 /** A disk that knows which bytes survive any power cut. */
 export interface DurableDisk {

@@ -2,12 +2,12 @@ import { crc32 } from "node:zlib";
 import { type Offset, offset } from "../../../src/base/ids.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../../src/base/records/frame.js";
-import { decodeStep } from "../../../src/broker/compaction/pass-steps.js";
-import { readEntrySteps } from "../../../src/broker/formats/corrupt-entry.js";
-import { partsOf } from "../../../src/broker/formats/merged-index.js";
-import { decodeTrimEntry } from "../../../src/broker/formats/trim-entry.js";
-import { decodeProducersEntry } from "../../../src/broker/producers/producers-entry.js";
-import type { TierStep } from "../../../src/broker/tiers/state/tier-state.js";
+import { decodeStep } from "../../../src/core/broker/compaction/pass-steps.js";
+import { readEntrySteps } from "../../../src/core/broker/formats/corrupt-entry.js";
+import { partsOf } from "../../../src/core/broker/formats/merged-index.js";
+import { decodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.js";
+import { decodeProducersEntry } from "../../../src/core/broker/producers/producers-entry.js";
+import type { TierStep } from "../../../src/core/broker/tiers/state/tier-state.js";
 import { mixed } from "./known-entries.js";
 import type { EntryFacts } from "./observations.js";
 

@@ -1,6 +1,6 @@
 import { indexPlus, type LogIndex } from "../../../src/base/ids.js";
-import type { LogPosition } from "../../../src/consensus/types.js";
-import type { LocalReplica } from "../../../src/replica/replica.js";
+import type { LogPosition } from "../../../src/core/consensus/types.js";
+import type { LocalReplica } from "../../../src/core/replica/replica.js";
 import { factsOf } from "./entry-facts.js";
 import type { EntryFacts, FinalReplica } from "./observations.js";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type NodeId, type ReplicaSetId, replicaSetId } from "../../../src/base/ids.js";
-import type { GroupChange, GroupInfo } from "../../../src/cluster/group-info.js";
-import type { MetadataCommand } from "../../../src/cluster/metadata/metadata-sections.js";
+import type { GroupChange, GroupInfo } from "../../../src/core/cluster/group-info.js";
+import type { MetadataCommand } from "../../../src/core/cluster/metadata/metadata-sections.js";
 import { GroupAssignments } from "./group-assignments.js";
 
 const P: readonly ReplicaSetId[] = [1, 2, 3].map(replicaSetId);

@@ -1,6 +1,6 @@
 import type { ReplicaSetId } from "../../../src/base/ids.js";
-import type { GroupInfo } from "../../../src/cluster/group-info.js";
-import type { MetadataCommand } from "../../../src/cluster/metadata/metadata-sections.js";
+import type { GroupInfo } from "../../../src/core/cluster/group-info.js";
+import type { MetadataCommand } from "../../../src/core/cluster/metadata/metadata-sections.js";
 import type { Problem } from "./violation.js";
 
 type GroupsByName = ReadonlyMap<string, GroupInfo>;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { offset } from "../../../src/base/ids.js";
-import type { GroupOffsetChange } from "../../../src/broker/group-offsets/group-offsets-entry.js";
+import type { GroupOffsetChange } from "../../../src/core/broker/group-offsets/group-offsets-entry.js";
 import { AppliedGroupOffsets } from "./applied-group-offsets.js";
 import { type ConsumeRules, HandledRecords, type Tenure } from "./handled-records.js";
 

@@ -1,5 +1,5 @@
 import { indexPlus, type LogIndex, logIndex } from "../../../src/base/ids.js";
-import type { LogPosition } from "../../../src/consensus/types.js";
+import type { LogPosition } from "../../../src/core/consensus/types.js";
 import { mixBits } from "../../../src/testing/kernel/hash.js";
 import type { EntryFacts } from "./observations.js";
 

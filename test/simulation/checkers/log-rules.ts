@@ -3,7 +3,7 @@
  * its start.
  */
 import { type LogIndex, logIndex, type ReplicaId, term } from "../../../src/base/ids.js";
-import type { LogPosition } from "../../../src/consensus/types.js";
+import type { LogPosition } from "../../../src/core/consensus/types.js";
 import { checkHardState } from "./message-rules.js";
 import type { EntryFacts, FoundReplica } from "./observations.js";
 import { type ReplicaSetRecord, show } from "./replica-set-record.js";

@@ -3,7 +3,7 @@
  * state never goes back.
  */
 import type { ReplicaId } from "../../../src/base/ids.js";
-import type { HardState, Message } from "../../../src/consensus/types.js";
+import type { HardState, Message } from "../../../src/core/consensus/types.js";
 import { type ReplicaSetRecord, show } from "./replica-set-record.js";
 
 export function hardStateSaved(record: ReplicaSetRecord, id: ReplicaId, hardState: HardState): void {

@@ -2,8 +2,8 @@
 
 import type { LogIndex, Offset, ReplicaId, Term } from "../../../src/base/ids.js";
 import type { EntryKindCode } from "../../../src/base/records/entry-kind.js";
-import type { BatchPart } from "../../../src/broker/formats/merged-index.js";
-import type { Configuration, HardState, LogPosition, Role, TermRun } from "../../../src/consensus/types.js";
+import type { BatchPart } from "../../../src/core/broker/formats/merged-index.js";
+import type { Configuration, HardState, LogPosition, Role, TermRun } from "../../../src/core/consensus/types.js";
 
 export interface EntryFacts extends LogPosition {
   readonly kind: EntryKindCode;
@@ -22,7 +22,7 @@ export interface EntryFacts extends LogPosition {
   readonly forgets?: readonly number[] | undefined;
 }
 
-/** The state of a replica between two events. `Replica` of `src/replica/replica-ports.ts` has this interface. */
+/** The state of a replica between two events. `Replica` of `src/core/replica/replica-ports.ts` has this interface. */
 export interface ReplicaView {
   readonly replicaId: ReplicaId;
   readonly role: Role;

@@ -1,5 +1,5 @@
 import { indexPlus, type LogIndex, type Term } from "../../../src/base/ids.js";
-import type { LogPosition, TermRun } from "../../../src/consensus/types.js";
+import type { LogPosition, TermRun } from "../../../src/core/consensus/types.js";
 
 /** The terms of the entries of a log. */
 export class ReplicaLog {

@@ -1,5 +1,5 @@
 import { type LogIndex, logIndex, type ReplicaId, term } from "../../../src/base/ids.js";
-import type { HardState, LogPosition, Message } from "../../../src/consensus/types.js";
+import type { HardState, LogPosition, Message } from "../../../src/core/consensus/types.js";
 import { finalLogProblem, whyUnsettled } from "./final-agreement.js";
 import { appended, checkLogStart, dropped, snapshotInstalled, started, truncated } from "./log-rules.js";
 import { hardStateSaved, sent } from "./message-rules.js";

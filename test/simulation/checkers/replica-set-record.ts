@@ -1,5 +1,5 @@
 import type { Offset, ReplicaId, Term } from "../../../src/base/ids.js";
-import type { Configuration, LogPosition } from "../../../src/consensus/types.js";
+import type { Configuration, LogPosition } from "../../../src/core/consensus/types.js";
 import { RingBuffer } from "../../../src/testing/kernel/ring-buffer.js";
 import { CommittedLog } from "./committed-log.js";
 import { KnownEntries } from "./known-entries.js";

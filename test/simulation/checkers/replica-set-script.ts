@@ -1,6 +1,6 @@
 import { logIndex, nodeId, offset, replicaId, term } from "../../../src/base/ids.js";
 import { EntryKind, type EntryKindCode } from "../../../src/base/records/entry-kind.js";
-import type { Configuration, LogPosition, Message, QuorumSet } from "../../../src/consensus/types.js";
+import type { Configuration, LogPosition, Message, QuorumSet } from "../../../src/core/consensus/types.js";
 import type { EntryFacts, FinalReplica, ReplicaView } from "./observations.js";
 import { ReplicaSetChecker } from "./replica-set-checker.js";
 import type { RecordOptions } from "./replica-set-record.js";

@@ -3,7 +3,7 @@
  * entries, and W disks have each of them.
  */
 import { type LogIndex, logIndex, type ReplicaId, type Term } from "../../../src/base/ids.js";
-import type { Configuration, LogPosition, QuorumSet } from "../../../src/consensus/types.js";
+import type { Configuration, LogPosition, QuorumSet } from "../../../src/core/consensus/types.js";
 import type { EntryFacts, ReplicaView } from "./observations.js";
 import { type ReplicaSetRecord, show } from "./replica-set-record.js";
 import type { ReplicaState, TrackedReplica } from "./tracked-replica.js";

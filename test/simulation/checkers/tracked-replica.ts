@@ -1,5 +1,5 @@
 import { indexPlus, type LogIndex, logIndex, type Offset, type ReplicaId, type Term, term } from "../../../src/base/ids.js";
-import type { Configuration, HardState, LogPosition, Role } from "../../../src/consensus/types.js";
+import type { Configuration, HardState, LogPosition, Role } from "../../../src/core/consensus/types.js";
 import type { FoundReplica, ReplicaView } from "./observations.js";
 import { ReplicaLog } from "./replica-log.js";
 

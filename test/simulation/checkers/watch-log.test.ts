@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { logIndex, offset, replicaId } from "../../../src/base/ids.js";
-import type { Log, LogSettings } from "../../../src/storage/log.js";
+import type { Log, LogSettings } from "../../../src/core/storage/log.js";
 import { frames } from "../../support/frames.js";
 import { JournalDisk } from "../../support/journal-disk.js";
 import { at, ReplicaSetScript } from "./replica-set-script.js";

@@ -1,6 +1,6 @@
 import { type LogIndex, logIndex, type ReplicaId } from "../../../src/base/ids.js";
-import type { LogPosition } from "../../../src/consensus/types.js";
-import type { Log } from "../../../src/storage/log.js";
+import type { LogPosition } from "../../../src/core/consensus/types.js";
+import type { Log } from "../../../src/core/storage/log.js";
 import type { DurableEntries } from "./durable-entries.js";
 import { factsOf } from "./entry-facts.js";
 import type { ReplicaSetChecker } from "./replica-set-checker.js";

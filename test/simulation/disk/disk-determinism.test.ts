@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { replicaId, replicaSetId, term } from "../../../src/base/ids.js";
 import { noOpMetrics } from "../../../src/base/ports.js";
-import { SegmentedLogs } from "../../../src/storage/segmented-logs.js";
+import { SegmentedLogs } from "../../../src/core/storage/segmented-logs.js";
 import { Machine } from "../../../src/testing/kernel/machine.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import { frame } from "../../support/frames.js";

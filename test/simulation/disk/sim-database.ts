@@ -1,5 +1,5 @@
 import { QuireError } from "../../../src/base/errors.js";
-import type { Change, Database } from "../../../src/storage/database/database.js";
+import type { Change, Database } from "../../../src/core/storage/database/database.js";
 import { failure } from "../../../src/testing/disk/disk-image.js";
 import type { Call } from "../../../src/testing/disk/image-files.js";
 import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";

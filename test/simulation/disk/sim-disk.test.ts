@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { logIndex, nodeId, offset, replicaId, replicaSetId, term } from "../../../src/base/ids.js";
-import type { OpenFile } from "../../../src/storage/files.js";
-import { readFully, syncFile, writeFully } from "../../../src/storage/files.js";
-import type { Snapshot } from "../../../src/storage/replica-store.js";
+import type { OpenFile } from "../../../src/core/storage/files.js";
+import { readFully, syncFile, writeFully } from "../../../src/core/storage/files.js";
+import type { Snapshot } from "../../../src/core/storage/replica-store.js";
 import { Machine } from "../../../src/testing/kernel/machine.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import { World } from "../kernel/world.js";

@@ -1,9 +1,9 @@
 import { assert } from "../../../src/base/assert.js";
 import { QuireError } from "../../../src/base/errors.js";
-import type { Database, Databases } from "../../../src/storage/database/database.js";
-import { openStoreIn } from "../../../src/storage/database/level-store.js";
-import type { Files } from "../../../src/storage/files.js";
-import type { OpenStore } from "../../../src/storage/replica-store.js";
+import type { Database, Databases } from "../../../src/core/storage/database/database.js";
+import { openStoreIn } from "../../../src/core/storage/database/level-store.js";
+import type { Files } from "../../../src/core/storage/files.js";
+import type { OpenStore } from "../../../src/core/storage/replica-store.js";
 import { DiskImage, type Fault } from "../../../src/testing/disk/disk-image.js";
 import { type Call, type Done, type Operation, perform } from "../../../src/testing/disk/image-files.js";
 import type { Machine } from "../../../src/testing/kernel/machine.js";

@@ -1,21 +1,25 @@
 import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("consensus");
-const SCENARIOS = "test/consensus/election.test.ts";
+const SCENARIOS = "test/core/consensus/election.test.ts";
 
 /**
  * Mistakes that only cost availability, or that need a reconfiguration of a damaged replica set. Scenarios find them. Mistakes that break safety are in
- * `test/consensus/mutations.ts`, and the simulation of consensus finds them in every run of the tests.
+ * `test/core/consensus/mutations.ts`, and the simulation of consensus finds them in every run of the tests.
  */
 export const consensusMutants: readonly Mutant[] = [
   leftTo(
-    "test/consensus/reads-and-sleep.test.ts",
-    mutant("rule 9: a candidate remembers the read confirmations of its former leader", ["consensus/candidate.js", "    forgetFormerLeader(state);\n", ""]),
+    "test/core/consensus/reads-and-sleep.test.ts",
+    mutant("rule 9: a candidate remembers the read confirmations of its former leader", [
+      "core/consensus/candidate.js",
+      "    forgetFormerLeader(state);\n",
+      "",
+    ]),
   ),
   leftTo(
     SCENARIOS,
     mutant("rule 5: voters that hear from a leader grant pre-votes", [
-      "consensus/voter.js",
+      "core/consensus/voter.js",
       "&& !shieldsLeader(state) && acceptsLog(state, last)",
       "&& acceptsLog(state, last)",
     ]),
@@ -23,7 +27,7 @@ export const consensusMutants: readonly Mutant[] = [
   leftTo(
     SCENARIOS,
     mutant("rule 5: a leader without a quorum does not step down", [
-      "consensus/leader.js",
+      "core/consensus/leader.js",
       "const reachesQuorum = (state, { progress }) => ",
       "const reachesQuorum = (state, { progress }) => true || ",
     ]),
@@ -31,7 +35,7 @@ export const consensusMutants: readonly Mutant[] = [
   leftTo(
     SCENARIOS,
     mutant("rule 8: the target of a transfer starts its election before it has all entries", [
-      "consensus/leader-transfer.js",
+      "core/consensus/leader-transfer.js",
       "if (target?.match !== state.log.lastIndex)",
       "if (target === undefined)",
     ]),
@@ -39,15 +43,15 @@ export const consensusMutants: readonly Mutant[] = [
   leftTo(
     SCENARIOS,
     mutant("rule 8: a leadership transfer never times out", [
-      "consensus/leader-transfer.js",
+      "core/consensus/leader-transfer.js",
       "if (transfer.ticks >= state.options.electionTicks || leadership.progress.get(transfer.to) === undefined)",
       "if (false)",
     ]),
   ),
   leftTo(
-    "test/consensus/doubt.test.ts",
+    "test/core/consensus/doubt.test.ts",
     mutant("rule 10: a doubt ends by the replica's own W while others use a lower one", [
-      "consensus/doubt.js",
+      "core/consensus/doubt.js",
       "[own.configuration, ...differing].every(",
       "[own.configuration].every(",
     ]),

@@ -2,9 +2,9 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("queues");
 
-const JOB = "broker/queues/flows/flow-job.js";
-const STATE = "broker/queues/flows/flow-state.js";
-const RUNNER = "broker/queues/flows/flow-runner.js";
+const JOB = "core/broker/queues/flows/flow-job.js";
+const STATE = "core/broker/queues/flows/flow-state.js";
+const RUNNER = "core/broker/queues/flows/flow-runner.js";
 
 const inState = [
   mutant("a parent in a flow becomes due a second time", [JOB, "this.unmet > 0 && ", ""]),
@@ -14,13 +14,13 @@ const inState = [
 ];
 
 const inScenarios = [
-  mutant("a retried parent in a flow runs before its children", ["broker/queues/dispatch/job-drafter.js", "inFlow.unmet > 0", "false"]),
+  mutant("a retried parent in a flow runs before its children", ["core/broker/queues/dispatch/job-drafter.js", "inFlow.unmet > 0", "false"]),
   mutant("a parent in a flow waits for ever for a deleted child", [RUNNER, "this.#audit.tick(seconds);", ";"]),
   mutant("a parent in a flow loses its own delay", [STATE, "Math.max(job.dueMs, nowMs)", "nowMs"]),
   mutant("any group finishes a child in a flow", [JOB, "each.group === group", "true"]),
 ];
 
 export const flowMutants: readonly Mutant[] = [
-  ...inState.map((each) => leftTo("test/broker/queues/flows", each)),
+  ...inState.map((each) => leftTo("test/core/broker/queues/flows", each)),
   ...inScenarios.map((each) => leftTo("test/simulation/scenarios/flows.slow.test.ts", each)),
 ];

@@ -2,14 +2,14 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("streams");
 const inFolder = (name: string, file: string, find: string, replace: string): Mutant =>
-  mutant(`follow: ${name}`, [`routing/streams/follow/${file}.js`, find, replace]);
+  mutant(`follow: ${name}`, [`server/routing/streams/follow/${file}.js`, find, replace]);
 
 const STEPS = "test/simulation/scenarios/follow-steps.slow.test.ts";
 const SCENARIOS = "test/simulation/scenarios/follow.slow.test.ts";
-const RULES = "test/routing/streams/follow.test.ts";
-const FEEDS = "test/routing/streams/follow-feeds.test.ts";
-const STREAM = "test/protocols/grpc/follow-stream.test.ts";
-const GRANTS = "test/protocols/grpc/subscribe-grants.test.ts";
+const RULES = "test/server/routing/streams/follow.test.ts";
+const FEEDS = "test/server/routing/streams/follow-feeds.test.ts";
+const STREAM = "test/api/follow-stream.test.ts";
+const GRANTS = "test/api/subscribe-grants.test.ts";
 
 const NEXT = 'this.#from = { kind: "offset", offset: read.nextOffset };';
 
@@ -24,7 +24,10 @@ export const followMutants: readonly Mutant[] = [
   leftTo(RULES, inFolder("a reader outlives its topic", "topic-reader", "topic?.topicId !== this.topicId", "topic === undefined")),
   leftTo(RULES, inFolder("a trimmed offset is requested for ever", "leader-read", "mayRetryRead(error) ||", "true ||")),
   leftTo(RULES, inFolder("a withdrawn permission is ignored", "topic-reader", "(refusal) => this.#end(refusal)", "() => {}")),
-  leftTo(RULES, mutant("follow: a topic is looked up before the permission is checked", ["routing/streams/follow.js", "await call.require(needed);", ""])),
+  leftTo(
+    RULES,
+    mutant("follow: a topic is looked up before the permission is checked", ["server/routing/streams/follow.js", "await call.require(needed);", ""]),
+  ),
   leftTo(RULES, inFolder("quotas are not charged", "topic-reader", "this.#outflow.sent(records, bodyBytesOf(read.batches));", "")),
   leftTo(RULES, inFolder("an added partition begins at its end", "topic-reader", '{ kind: "earliest" }', '{ kind: "latest" }')),
   leftTo(SCENARIOS, inFolder("aborted records are delivered", "topic-reader", "this.#selection.uncommitted === true", "true")),
@@ -42,21 +45,14 @@ export const followMutants: readonly Mutant[] = [
   leftTo(
     STREAM,
     mutant("follow: a divided batch reports its end too early", [
-      "protocols/grpc/follow/follow-stream.js",
+      "api/follow/follow-stream.js",
       "this.#offsets.set(partition, baseOffset + next);",
       "this.#offsets.set(partition, baseOffset + recordCount);",
     ]),
   ),
-  leftTo(
-    STREAM,
-    mutant("follow: a stream sends to a client that does not read", ["protocols/grpc/follow/follow-stream.js", "while (!this.#hasRoom())", "while (false)"]),
-  ),
+  leftTo(STREAM, mutant("follow: a stream sends to a client that does not read", ["api/follow/follow-stream.js", "while (!this.#hasRoom())", "while (false)"])),
   leftTo(
     GRANTS,
-    mutant("follow: a read from disk holds up the other partitions of a broker", [
-      "protocols/grpc/subscribe-stream.js",
-      "subscription.hasOwnCredit && ",
-      "false && ",
-    ]),
+    mutant("follow: a read from disk holds up the other partitions of a broker", ["api/subscribe-stream.js", "subscription.hasOwnCredit && ", "false && "]),
   ),
 ];

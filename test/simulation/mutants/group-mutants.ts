@@ -6,45 +6,45 @@ const mutant = mutantsOf("groups");
 export const groupMutants: readonly Mutant[] = [
   mutant(
     "a commit from an older generation is accepted",
-    ["broker/group-offsets/group-offset-table.js", "known !== undefined && known.generation > generation", "false"],
-    ["broker/group-offsets/local-group-offsets.js", "if (known !== undefined && known.generation > generation)", "if (false)"],
-    ["broker/group-offsets/group-owners.js", "if (owner?.memberId === request.memberId && owner.generation === request.generation)", "if (true)"],
+    ["core/broker/group-offsets/group-offset-table.js", "known !== undefined && known.generation > generation", "false"],
+    ["core/broker/group-offsets/local-group-offsets.js", "if (known !== undefined && known.generation > generation)", "if (false)"],
+    ["core/broker/group-offsets/group-owners.js", "if (owner?.memberId === request.memberId && owner.generation === request.generation)", "if (true)"],
   ),
   mutant(
     "a commit below the committed offset takes effect",
     [
-      "broker/group-offsets/group-offset-table.js",
+      "core/broker/group-offsets/group-offset-table.js",
       'change.kind === "reset" ? committed !== known.offset : committed > known.offset',
       "committed !== known.offset",
     ],
-    ["broker/group-offsets/local-group-offsets.js", "&& commit.offset <= known.offset;", "&& commit.offset === known.offset;"],
+    ["core/broker/group-offsets/local-group-offsets.js", "&& commit.offset <= known.offset;", "&& commit.offset === known.offset;"],
   ),
   mutant("a new owner starts without a claim", [
-    "broker/group-offsets/local-group-offsets.js",
+    "core/broker/group-offsets/local-group-offsets.js",
     'await this.#write(writer, query, [{ kind: "claim", group: query.group, generation, since: begunAfter }]);',
     "return { committedMs: 0, ...known, generation, offset: known?.offset };",
   ]),
   mutant("a snapshot does not contain the offsets of consumer groups", [
-    "broker/group-offsets/group-offset-table.js",
+    "core/broker/group-offsets/group-offset-table.js",
     "return this.size === 0;",
     "return true;",
   ]),
   mutant("the offsets of an existing group are removed", [
-    "broker/group-offsets/group-owners.js",
+    "core/broker/group-offsets/group-owners.js",
     "generation <= (groups.group(group)?.begunAfter ?? groups.newestGeneration)",
     "generation <= groups.newestGeneration",
   ]),
-  mutant("coordinators change a group without comparing versions", ["cluster/metadata/group-change.js", "if (change.version !== version)", "if (false)"]),
+  mutant("coordinators change a group without comparing versions", ["core/cluster/metadata/group-change.js", "if (change.version !== version)", "if (false)"]),
   mutant("a partition gets a new owner before the old one has released it", [
-    "broker/groups/group-runner.js",
+    "core/broker/groups/group-runner.js",
     "mayHold: (memberId, id) => this.#members.session(memberId)?.mayHold(id) ?? true,",
     "mayHold: () => false,",
   ]),
   mutant(
     "offsets are reset while a group has members",
-    ["routing/reset-offsets.js", "if (group !== undefined && group.members.size > 0)", "if (false)"],
-    ["cluster/metadata/group-change.js", "if (change.newGeneration === true && members.size > 0)", "if (false)"],
-    ["broker/group-offsets/group-owners.js", "if (members.size > 0) {", "if (false) {"],
+    ["server/routing/reset-offsets.js", "if (group !== undefined && group.members.size > 0)", "if (false)"],
+    ["core/cluster/metadata/group-change.js", "if (change.newGeneration === true && members.size > 0)", "if (false)"],
+    ["core/broker/group-offsets/group-owners.js", "if (members.size > 0) {", "if (false) {"],
   ),
   mutant("with commits after processing, a record is committed too early", [
     "client/consume/partition-processor.js",

@@ -2,14 +2,14 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("transactions");
 
-const LEADER = "broker/half-messages/half-leader.js";
-const STATE = "broker/half-messages/half-state.js";
-const LOCAL = "broker/half-messages/local-half-messages.js";
-const ROUTING = "routing/half-messages/half-messages.js";
-const PRODUCERS = "routing/half-messages/live-producers.js";
+const LEADER = "protocols/rocketmq/state/half-leader.js";
+const STATE = "protocols/rocketmq/state/half-state.js";
+const LOCAL = "protocols/rocketmq/state/local-half-messages.js";
+const ROUTING = "protocols/rocketmq/service/half-messages.js";
+const PRODUCERS = "protocols/rocketmq/service/live-producers.js";
 
 const byTest: Record<string, readonly Mutant[]> = {
-  "test/broker/half-messages/half-leader.test.ts": [
+  "test/protocols/rocketmq/state/half-leader.test.ts": [
     mutant("concurrent commits append a half message twice", [LEADER, "this.#deciding.get(transactionId) ?? ", ""]),
     mutant("a half message is decided before earlier terms are applied", [LOCAL, "partitions.serving(at).replica", "partitions.leading(at).replica"]),
     mutant("a half message is decided by the leader of an ended term", [LEADER, "if (!this.isLed)", "if (false)"]),
@@ -23,14 +23,14 @@ const byTest: Record<string, readonly Mutant[]> = {
     mutant("half messages exceed the limit of a broker", [LOCAL, "this.#bytes + bytes > limit", "false"]),
     mutant("a snapshot lacks the outcomes of half messages", [STATE, "[...this.outcomes]", "[]"]),
   ],
-  "test/routing/half-messages/live-producers.test.ts": [
+  "test/protocols/rocketmq/service/live-producers.test.ts": [
     mutant("another user is asked about a half message", [PRODUCERS, "belongsTo(sender, userOf(call))", "true"]),
     mutant("a producer without permission is asked about a half message", [PRODUCERS, "!== false", "!== null"]),
   ],
-  "test/protocols/rocketmq/transactions.test.ts": [
+  "test/protocols/rocketmq/listener/transactions.test.ts": [
     mutant("added partitions double a repeated half message", [ROUTING, "info.originalPartitions ?? ", ""]),
     mutant("equal ids merge different half messages", [ROUTING, 'record.value ?? ""', '""']),
-    mutant("only one producer is ever asked about a half message", ["routing/half-messages/ask-producers.js", "message.checks + tries", "tries"]),
+    mutant("only one producer is ever asked about a half message", ["protocols/rocketmq/service/ask-producers.js", "message.checks + tries", "tries"]),
   ],
   "test/simulation/scenarios/half-messages.slow.test.ts": [
     mutant(
@@ -44,14 +44,14 @@ const byTest: Record<string, readonly Mutant[]> = {
     ),
     mutant("a new leader does not check half messages", [LOCAL, "this.#leaderChanged(id);", ";"]),
   ],
-  "test/backup/half-messages.slow.test.ts": [
+  "test/protocols/rocketmq/tools/backup.slow.test.ts": [
     mutant("a backup loses a half message that is committed after the capture", [
-      "broker/backup/half-captures.js",
+      "protocols/rocketmq/state/half-captures.js",
       "{ messages, expire }",
       "{ get messages() { return [...findState(replica, HalfState).messages.values()]; }, expire }",
     ]),
     mutant("a repeated restore revives half messages", [STATE, "step.page !== this.restoredPages", "false"], [LEADER, "page === next", "true"]),
-    mutant("a restore to a time doubles half messages", ["backup/restore-point.js", ", halfMessages: partition.halfMessages", ""]),
+    mutant("a restore to a time doubles half messages", ["tools/backup/restore-point.js", ", halfMessages: partition.halfMessages", ""]),
   ],
 };
 

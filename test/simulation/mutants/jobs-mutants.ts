@@ -2,11 +2,11 @@ import { type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("jobs");
 
-const STATE = "broker/queues/state/queue-state.js";
-const FLOW_STATE = "broker/queues/flows/flow-state.js";
-const FLOW_JOB = "broker/queues/flows/flow-job.js";
-const IDS = "broker/queues/ids/batch-ids.js";
-const LENDER = "broker/queues/tenants/tenant-lender.js";
+const STATE = "core/broker/queues/state/queue-state.js";
+const FLOW_STATE = "core/broker/queues/flows/flow-state.js";
+const FLOW_JOB = "core/broker/queues/flows/flow-job.js";
+const IDS = "core/broker/queues/ids/batch-ids.js";
+const LENDER = "core/broker/queues/tenants/tenant-lender.js";
 
 /** One mistake for each promise that `npm run sim -- --jobs` checks. */
 export const jobsMutants: readonly Mutant[] = [
@@ -22,7 +22,7 @@ export const jobsMutants: readonly Mutant[] = [
     'this.flows?.stepped(step, result); if (step.ending === "done") for (const at of step.offsets) if (this.flows?.jobs.get(at)?.childEnds.length) group.reopen(at, at + 1);',
   ]),
   mutant("a parent gets the result of another job in the lease of its child", [FLOW_STATE, "step.results?.[at]", "step.results?.[0]"]),
-  mutant("a wait gets the result of an attempt that was refused", ["broker/queues/results/note-results.js", "if (isAccepted)", "if (true)"]),
+  mutant("a wait gets the result of an attempt that was refused", ["core/broker/queues/results/note-results.js", "if (isAccepted)", "if (true)"]),
   mutant("a running job does not hold its unique id", [IDS, "!this.#succeededIn(id).has(offset)", "false"]),
   mutant("a job holds its unique id until all groups have finished it", [IDS, "!group.isUnfinished(offset) ||", ""]),
   mutant("a debounced job in a transaction replaces itself too", [
@@ -33,10 +33,10 @@ export const jobsMutants: readonly Mutant[] = [
   mutant("the running jobs of a tenant do not count", [LENDER, "this.#concurrency - running", "this.#concurrency"]),
   mutant("the starts of a tenant are not charged", [LENDER, "this.#rates.charge(tenant, next());", "next();"]),
   mutant("a schedule overlaps after a change of leader", [
-    "broker/queues/leader/schedule-runner.js",
+    "core/broker/queues/leader/schedule-runner.js",
     "return state.isAwaited(offset) &&",
     "return offset >= (this.since ??= replica.highWatermark) && state.isAwaited(offset) &&",
   ]),
-  mutant("the parent of a failed child waits for ever", ["broker/queues/flows/flow-runner.js", "job.fatal === 0", "true"]),
+  mutant("the parent of a failed child waits for ever", ["core/broker/queues/flows/flow-runner.js", "job.fatal === 0", "true"]),
   mutant("a snapshot lacks the finished jobs of flows", [FLOW_STATE, "writeFlowJob(writer, job);", "if (job.ends.length === 0) writeFlowJob(writer, job);"]),
 ];

@@ -1,4 +1,4 @@
-/** The numbers are those of the invariants in src/routing/mqtt/README.md. */
+/** The numbers are those of the invariants in src/protocols/mqtt/service/README.md. */
 import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("mqtt");
@@ -6,9 +6,9 @@ const inFolder =
   (folder: string) =>
   (name: string, file: string, find: string, replace: string): Mutant =>
     mutant(`mqtt ${name}`, [`${folder}/${file}.js`, find, replace]);
-const inHost = inFolder("routing/mqtt/host");
-const inCoordinator = inFolder("routing/mqtt/coordinator");
-const inState = inFolder("broker/mqtt/sessions");
+const inHost = inFolder("protocols/mqtt/service/host");
+const inCoordinator = inFolder("protocols/mqtt/service/coordinator");
+const inState = inFolder("protocols/mqtt/state/sessions");
 
 const RACES = "test/simulation/scenarios/mqtt-races.slow.test.ts";
 

@@ -2,23 +2,23 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("queues");
 
-const STATE = "broker/queues/state/queue-state.js";
-const STEPS = "broker/queues/state/group-steps.js";
-const DISPATCHER = "broker/queues/dispatch/dispatcher.js";
-const DRAFTER = "broker/queues/dispatch/job-drafter.js";
-const RESTORE = "broker/queues/dispatch/restore-lanes.js";
-const LEASES = "broker/queues/dispatch/group-leases.js";
-const WATCH = "broker/queues/dispatch/lease-watch.js";
-const FINDER = "broker/queues/dispatch/job-finder.js";
-const RETRIES = "broker/queues/dispatch/retry-rules.js";
-const SCHEDULES = "broker/queues/leader/schedule-runner.js";
+const STATE = "core/broker/queues/state/queue-state.js";
+const STEPS = "core/broker/queues/state/group-steps.js";
+const DISPATCHER = "core/broker/queues/dispatch/dispatcher.js";
+const DRAFTER = "core/broker/queues/dispatch/job-drafter.js";
+const RESTORE = "core/broker/queues/dispatch/restore-lanes.js";
+const LEASES = "core/broker/queues/dispatch/group-leases.js";
+const WATCH = "core/broker/queues/dispatch/lease-watch.js";
+const FINDER = "core/broker/queues/dispatch/job-finder.js";
+const RETRIES = "core/broker/queues/dispatch/retry-rules.js";
+const SCHEDULES = "core/broker/queues/leader/schedule-runner.js";
 
 const LEASE_SCENARIOS = "test/simulation/scenarios/leases.test.ts";
 const LIMIT_SCENARIOS = "test/simulation/scenarios/limits.test.ts";
 const UNBEGUN_SCENARIOS = "test/simulation/scenarios/unbegun-jobs.test.ts";
 const SUSPECT_SCENARIOS = "test/simulation/scenarios/suspect-jobs.test.ts";
 const TIME_SCENARIOS = "test/simulation/scenarios/time.test.ts";
-const STATE_TESTS = "test/broker/queues/state/queue-state.test.ts";
+const STATE_TESTS = "test/core/broker/queues/state/queue-state.test.ts";
 
 const inState: readonly Mutant[] = [
   mutant("a lease takes jobs that no longer wait", [
@@ -41,9 +41,13 @@ const inState: readonly Mutant[] = [
     'job.failures + Number(ending === "failed")',
     'job.failures + Number(ending === "failed" || ending === "lost")',
   ]),
-  mutant("a snapshot does not contain the time of the next attempt", ["broker/queues/state/tried-jobs.js", "job.priority, job.dueMs,", "job.priority, 0,"]),
+  mutant("a snapshot does not contain the time of the next attempt", [
+    "core/broker/queues/state/tried-jobs.js",
+    "job.priority, job.dueMs,",
+    "job.priority, 0,",
+  ]),
   mutant("a snapshot does not contain the reason of a dead letter", [
-    "broker/queues/state/dead-letters.js",
+    "core/broker/queues/state/dead-letters.js",
     "[...this.#holding, ...this.#described]",
     "[...this.#holding, ...this.#described].map(([at, letter]) => [at, { ...letter, reason: undefined }])",
   ]),
@@ -54,13 +58,13 @@ const inState: readonly Mutant[] = [
     mutant("a trim goes as far as the leader has proposed", [STATE, "return this.nextNeeded(Math.max(logStartOffset, this.#carriedTo));", "return Infinity;"]),
   ),
   mutant("the log is cut behind entries with carried records", [STATE, "Math.min(oldest, index)", "oldest"]),
-  leftTo(TIME_SCENARIOS, mutant("an unfinished job stops retention", ["broker/queues/leader/carry-forward.js", "await carry(partition, from, to);", ";"])),
+  leftTo(TIME_SCENARIOS, mutant("an unfinished job stops retention", ["core/broker/queues/leader/carry-forward.js", "await carry(partition, from, to);", ";"])),
 ];
 
 const inLeases: readonly Mutant[] = [
-  mutant("a dead worker counts as one that has left", ["protocols/grpc/queues/work-stream.js", "this.#stop(false);", "this.#stop(true);"]),
+  mutant("a dead worker counts as one that has left", ["api/queues/work-stream.js", "this.#stop(false);", "this.#stop(true);"]),
   mutant("a worker is not reminded of leases that it has not received", [
-    "broker/queues/dispatch/reminders.js",
+    "core/broker/queues/dispatch/reminders.js",
     "taker.remind({ partition, leaseId, offsets });",
     "",
   ]),
@@ -78,7 +82,7 @@ const inLeases: readonly Mutant[] = [
     ["client/queue/job-runner.js", "!lease.source.isConfirmed(nowMs) || ", ""],
     ["client/queue/held-jobs.js", " || !source.isConfirmed(nowMs)", ""],
   ),
-  leftTo(LEASE_SCENARIOS, mutant("leases are not renewed", ["protocols/grpc/queues/work-stream.js", "queue.renew(this.workerId);", ""])),
+  leftTo(LEASE_SCENARIOS, mutant("leases are not renewed", ["api/queues/work-stream.js", "queue.renew(this.workerId);", ""])),
   leftTo(LEASE_SCENARIOS, mutant("a new leader adds no grace period", [WATCH, "leaseMs + GRACE_MS", "leaseMs"])),
   leftTo(
     LEASE_SCENARIOS,
@@ -105,7 +109,7 @@ const inOrder: readonly Mutant[] = [
   mutant("a new leader forgets the keys of jobs that wait for a retry", [RESTORE, "lanes.keys.hold(job.key, offset);", ";"]),
   mutant("a new leader forgets the keys that dead letters hold", [RESTORE, "lanes.keys.hold(heldKey, offset);", ";"]),
   mutant("a job whose key is not read yet passes the holders of its hash", [
-    "broker/queues/dispatch/key-order.js",
+    "core/broker/queues/dispatch/key-order.js",
     "isHeld(bucket) && (fingerprint === UNKNOWN || hasUnknownHolder(bucket))",
     "false",
   ]),
@@ -115,7 +119,7 @@ const inOrder: readonly Mutant[] = [
     "return this.#deadLetters?.add(offset), this.keyFreed(job.holdsKey ? job.key : 0, offset);",
   ]),
   mutant("a dead letter is finished without its topic's acknowledgement", [
-    "broker/queues/dispatch/dead-letter-writer.js",
+    "core/broker/queues/dispatch/dead-letter-writer.js",
     "await services.queueCluster().writeDeadLetters(this.#group.info, partition, letters);",
     "await services.queueCluster().writeDeadLetters(this.#group.info, partition, letters).catch(() => {});",
   ]),
@@ -128,14 +132,18 @@ const inTime: readonly Mutant[] = [
     [DRAFTER, "job.dueMs > nowMs", "false"],
   ),
   mutant("a snapshot does not contain the delays", [STATE, "this.marks.read(reader);", "new Marks().read(reader);"]),
-  mutant("jobs are due by the leader's own clock", ["broker/queues/local-queues.js", "nowMs: () => queueTime(options)", "nowMs: () => options.clock.wallMs()"]),
+  mutant("jobs are due by the leader's own clock", [
+    "core/broker/queues/local-queues.js",
+    "nowMs: () => queueTime(options)",
+    "nowMs: () => options.clock.wallMs()",
+  ]),
   mutant("a new leader repeats the last occurrence of a schedule", [
     SCHEDULES,
     "Math.max(lastMs, this.#schedule.sinceMs)",
     "Math.max(lastMs - Number(this.#next === undefined), this.#schedule.sinceMs)",
   ]),
   mutant("job ids are known only when their batch is applied", [
-    "broker/queues/ids/batch-ids.js",
+    "core/broker/queues/ids/batch-ids.js",
     "previous = this.#newest.get(jobId) ?? this.#placedIds.get(jobId)",
     "previous = this.#newest.get(jobId)",
   ]),
@@ -144,13 +152,17 @@ const inTime: readonly Mutant[] = [
   leftTo(TIME_SCENARIOS, mutant("a schedule appends all occurrences of a long outage", [SCHEDULES, "Math.max(timeMs, nowMs - CATCH_UP_MS)", "timeMs"])),
   leftTo(
     TIME_SCENARIOS,
-    mutant("a leader runs schedules from old metadata", ["broker/queues/leader/queue-partition.js", "queues.version < this.state.schedulesVersion", "false"]),
+    mutant("a leader runs schedules from old metadata", [
+      "core/broker/queues/leader/queue-partition.js",
+      "queues.version < this.state.schedulesVersion",
+      "false",
+    ]),
   ),
 ];
 
 const inLimits: readonly Mutant[] = [
   mutant("the controller lends what other partitions still hold", [
-    "broker/queues/limit-lender.js",
+    "core/broker/queues/limit-lender.js",
     "settings.concurrencyMax - (held - account.held)",
     "settings.concurrencyMax",
   ]),
@@ -158,7 +170,7 @@ const inLimits: readonly Mutant[] = [
   leftTo(LIMIT_SCENARIOS, mutant("failures are dropped at the limit", [STEPS, "return this.#endAttempt(", "return !this.#group.isFull && this.#endAttempt("])),
   leftTo(
     LIMIT_SCENARIOS,
-    mutant("new jobs begin at the limit", ["broker/queues/state/group-state.js", ">= queueLimits.triedBytesPerPartition", ">= Infinity"]),
+    mutant("new jobs begin at the limit", ["core/broker/queues/state/group-state.js", ">= queueLimits.triedBytesPerPartition", ">= Infinity"]),
   ),
   leftTo(
     LIMIT_SCENARIOS,
@@ -170,21 +182,21 @@ const inLimits: readonly Mutant[] = [
   ),
   leftTo(
     LIMIT_SCENARIOS,
-    mutant("blocked jobs fill a small look-ahead", ["broker/queues/dispatch/job-lanes.js", "JOBS_MAX - this.slots.size", "1_000 - this.slots.size"]),
+    mutant("blocked jobs fill a small look-ahead", ["core/broker/queues/dispatch/job-lanes.js", "JOBS_MAX - this.slots.size", "1_000 - this.slots.size"]),
   ),
   leftTo(
-    "test/broker/queues/dispatch/job-lanes.test.ts",
-    mutant("the look-ahead has no bound", ["broker/queues/dispatch/job-lanes.js", "KEYS_MAX - this.keys.size", "KEYS_MAX"]),
+    "test/core/broker/queues/dispatch/job-lanes.test.ts",
+    mutant("the look-ahead has no bound", ["core/broker/queues/dispatch/job-lanes.js", "KEYS_MAX - this.keys.size", "KEYS_MAX"]),
   ),
   leftTo(
     LIMIT_SCENARIOS,
-    mutant("a noisy tenant is served in its turn", ["broker/queues/dispatch/fair-lane.js", "if (this.#recent.isNoisy(tenant))", "if (false)"]),
+    mutant("a noisy tenant is served in its turn", ["core/broker/queues/dispatch/fair-lane.js", "if (this.#recent.isNoisy(tenant))", "if (false)"]),
   ),
 ];
 
-const FILTER = "broker/queues/dispatch/job-filter.js";
-const FILTER_STEP = "broker/queues/state/skip-filtered.js";
-const FILTER_TESTS = "test/broker/queues/dispatch/job-filter.test.ts";
+const FILTER = "core/broker/queues/dispatch/job-filter.js";
+const FILTER_STEP = "core/broker/queues/state/skip-filtered.js";
+const FILTER_TESTS = "test/core/broker/queues/dispatch/job-filter.test.ts";
 const FILTER_SCENARIOS = "test/simulation/scenarios/filtered-queues.test.ts";
 
 const inFilters: readonly Mutant[] = [
@@ -206,17 +218,21 @@ const inFilters: readonly Mutant[] = [
   ),
   leftTo(
     FILTER_TESTS,
-    mutant("a worker changes the filter", ["cluster/metadata/queues.js", "hasNewFilter && known !== undefined && create !== undefined", "false"]),
+    mutant("a worker changes the filter", ["core/cluster/metadata/queues.js", "hasNewFilter && known !== undefined && create !== undefined", "false"]),
   ),
   leftTo(FILTER_TESTS, mutant("records count as waiting until they are skipped", [FILTER, "this.#skipping.next(0))", "Infinity)"])),
   leftTo(FILTER_SCENARIOS, mutant("a leader applies an outdated filter", [FILTER, 'version < state.filterVersion ? "unknown"', 'false ? "unknown"'])),
   leftTo(
     FILTER_SCENARIOS,
-    mutant("a new filter is acknowledged before the leaders have it", ["routing/queues/queue-groups.js", "if (filterVersion !== undefined)", "if (false)"]),
+    mutant("a new filter is acknowledged before the leaders have it", [
+      "server/routing/queues/queue-groups.js",
+      "if (filterVersion !== undefined)",
+      "if (false)",
+    ]),
   ),
-  leftTo("test/mirror/queue-mirror.test.ts", mutant("a copy applies its filter before it has workers", [FILTER, "group.visits > 0 ||", "true ||"])),
+  leftTo("test/tools/mirror/queue-mirror.test.ts", mutant("a copy applies its filter before it has workers", [FILTER, "group.visits > 0 ||", "true ||"])),
   leftTo(
-    "test/broker/queues/local-queues.test.ts",
+    "test/core/broker/queues/local-queues.test.ts",
     mutant("only marked jobs expire without a worker", [FINDER, "appendTo(this.unmarkedExpiries, expiring);", ""]),
   ),
 ];

@@ -4,55 +4,59 @@ const mutant = mutantsOf("replica");
 
 export const replicaMutants: readonly Mutant[] = [
   mutant("rule 2: the core continues before the hard state is saved", [
-    "replica/core-runner.js",
+    "core/replica/core-runner.js",
     "this.#savingHardState = store.saveHardState(replicaSetId, hardState).then(() => this.step(",
     'this.step({ kind: "hard-state-saved", hardState });\n        this.#savingHardState = store.saveHardState(replicaSetId, hardState).then(() => void (',
   ]),
   mutant("a truncated proposal counts as committed", [
-    "replica/waiting-proposals.js",
+    "core/replica/waiting-proposals.js",
     "this.#displaced = this.#displaced.concat(this.#takeFrom(from));",
     "for (const proposal of this.#takeFrom(from))\n            proposal.done({ ...proposal.at, replicasOnDisk: 1 });",
   ]),
   leftTo(
-    "test/replica/replica-outcomes.test.ts",
+    "test/core/replica/replica-outcomes.test.ts",
     mutant("a truncated proposal counts as not written", [
-      "replica/waiting-proposals.js",
+      "core/replica/waiting-proposals.js",
       "this.#displaced = this.#displaced.concat(this.#takeFrom(from));",
       "for (const proposal of this.#takeFrom(from))\n            proposal.done(notWritten(proposal.at));",
     ]),
   ),
   mutant("a proposal of a deposed leader counts as not written", [
-    "replica/waiting-proposals.js",
+    "core/replica/waiting-proposals.js",
     "proposal.done(error(proposal.at));",
     "proposal.done(notWritten(proposal.at));",
   ]),
   mutant("a restart applies the last entry twice", [
-    "replica/applier.js",
+    "core/replica/applier.js",
     "this.#appliedIndex = index;",
     "this.#appliedIndex = Math.max(index - 1, options.log.logStart.index);",
   ]),
-  mutant("a restart skips an entry", ["replica/applier.js", "this.#appliedIndex = index;", "this.#appliedIndex = Math.min(index + 1, options.log.lastIndex);"]),
-  mutant("a snapshot contains a blank state", ["replica/applied-state.js", "state: machine.snapshot()", "state: machine.blank()"]),
-  mutant("a log drops untrimmed records", ["replica/snapshots.js", "segment.endOffset <= start && ", ""]),
+  mutant("a restart skips an entry", [
+    "core/replica/applier.js",
+    "this.#appliedIndex = index;",
+    "this.#appliedIndex = Math.min(index + 1, options.log.lastIndex);",
+  ]),
+  mutant("a snapshot contains a blank state", ["core/replica/applied-state.js", "state: machine.snapshot()", "state: machine.blank()"]),
+  mutant("a log drops untrimmed records", ["core/replica/snapshots.js", "segment.endOffset <= start && ", ""]),
   mutant("the snapshot at the start of the log is deleted", [
-    "replica/snapshot-plan.js",
+    "core/replica/snapshot-plan.js",
     "at === logStart.index || at === newestSynced",
     "at === newestSynced",
   ]),
   leftTo(
-    "test/replica",
+    "test/core/replica",
     mutant("a restart uses a snapshot that does not match the log", [
-      "replica/snapshot-plan.js",
+      "core/replica/snapshot-plan.js",
       "index <= log.lastIndex && log.termAt(index) === term",
       "index <= log.lastIndex",
     ]),
   ),
   leftTo(
-    "test/replica/feature-levels.test.ts",
-    mutant("entries have version 2 before the feature level is raised", ["replica/frames.js", "featureLevel() >= 2 ? 2 : 1", "2"]),
+    "test/core/replica/feature-levels.test.ts",
+    mutant("entries have version 2 before the feature level is raised", ["core/replica/frames.js", "featureLevel() >= 2 ? 2 : 1", "2"]),
   ),
   mutant("an acknowledgement has the offset after the batch", [
-    "replica/core-runner.js",
+    "core/replica/core-runner.js",
     "baseOffset: this.#lastBaseOffset",
     "baseOffset: this.#options.log.endOffset",
   ]),

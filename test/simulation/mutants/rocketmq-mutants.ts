@@ -2,13 +2,13 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("rocketmq");
 
-const LEASES = "broker/queues/dispatch/group-leases.js";
-const WATCH = "broker/queues/receipts/deadline-watch.js";
-const RECORD = "protocols/rocketmq/message-record.js";
-const RECALL = "protocols/rocketmq/recall.js";
-const RECEIVE = "protocols/rocketmq/consume/receive.js";
-const SETTLE = "protocols/rocketmq/consume/settle.js";
-const RENEWER = "protocols/rocketmq/consume/renewer.js";
+const LEASES = "core/broker/queues/dispatch/group-leases.js";
+const WATCH = "core/broker/queues/receipts/deadline-watch.js";
+const RECORD = "protocols/rocketmq/listener/message-record.js";
+const RECALL = "protocols/rocketmq/listener/recall.js";
+const RECEIVE = "protocols/rocketmq/listener/consume/receive.js";
+const SETTLE = "protocols/rocketmq/listener/consume/settle.js";
+const RENEWER = "protocols/rocketmq/listener/consume/renewer.js";
 
 /** Mistakes in the listener, and in the deadlines of leases. */
 export const rocketmqMutants: readonly Mutant[] = [
@@ -17,10 +17,10 @@ export const rocketmqMutants: readonly Mutant[] = [
   mutant("a new leader ends inherited deadlines after the grace period", [WATCH, "forMs + GRACE_MS", "GRACE_MS"]),
   mutant("a new leader forgets changed deadlines", [WATCH, "Object.entries(deadlines.changed)", "[]"]),
   mutant("a changed deadline applies to the whole lease", [WATCH, "lease.changed.set(offset, end);", "lease.common = end;"]),
-  mutant("a snapshot lacks the deadlines of leases", ["broker/queues/state/lease.js", "deadlines, ...jobs", "...jobs"]),
+  mutant("a snapshot lacks the deadlines of leases", ["core/broker/queues/state/lease.js", "deadlines, ...jobs", "...jobs"]),
   mutant("a repeated receive leaves the lease of its lost answer", [RECEIVE, "if (!attemptId)", "if (true)"]),
   leftTo(
-    "test/protocols/rocketmq/consume/push-consumers.slow.test.ts",
+    "test/protocols/rocketmq/listener/consume/push-consumers.slow.test.ts",
     mutant("a late receive releases the lease of its repetition", [WATCH, "lease.attempt.sentAt <= sentAt", "true"]),
   ),
   mutant("the messages of a push consumer are not renewed", [RENEWER, "await setDeadline(consumeLimits.renewedMs)", "[]"]),
@@ -36,6 +36,6 @@ export const rocketmqMutants: readonly Mutant[] = [
     "recallableJob(messageId, deliverAtMs - (deliverAtMs % 1000),",
   ]),
   mutant("a recall goes to the first partition", [RECALL, "Number(partition)", "0"]),
-  mutant("a producer is never asked about orphans", ["protocols/rocketmq/telemetry.js", "detachFormer();", "detachProducer();"]),
+  mutant("a producer is never asked about orphans", ["protocols/rocketmq/listener/telemetry.js", "detachFormer();", "detachProducer();"]),
   mutant("a recall is confirmed but not written", [RECALL, "await write(", "[] ?? write("]),
 ];

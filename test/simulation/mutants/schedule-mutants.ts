@@ -2,12 +2,12 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("queues");
 
-const STATE = "broker/queues/state/queue-state.js";
-const RUNNER = "broker/queues/leader/schedule-runner.js";
-const MISSED = "broker/queues/leader/missed-occurrences.js";
+const STATE = "core/broker/queues/state/queue-state.js";
+const RUNNER = "core/broker/queues/leader/schedule-runner.js";
+const MISSED = "core/broker/queues/leader/missed-occurrences.js";
 
 const SCENARIOS = "test/simulation/scenarios/schedules.slow.test.ts";
-const TESTS = "test/broker/queues/leader/schedule-rules.slow.test.ts";
+const TESTS = "test/core/broker/queues/leader/schedule-rules.slow.test.ts";
 
 export const scheduleMutants: readonly Mutant[] = [
   leftTo(

@@ -1,12 +1,13 @@
 import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("queues");
-const inPart = (name: string, part: string, find: string, replace: string): Mutant => mutant(name, [`broker/queues/tenants/tenant-${part}.js`, find, replace]);
+const inPart = (name: string, part: string, find: string, replace: string): Mutant =>
+  mutant(name, [`core/broker/queues/tenants/tenant-${part}.js`, find, replace]);
 
 const SCENARIOS = "test/simulation/scenarios/tenant-limits.slow.test.ts";
-const GATE = "test/broker/queues/tenants/tenant-gate.test.ts";
-const LENDER = "test/broker/queues/tenants/tenant-lender.test.ts";
-const LANES = "test/broker/queues/tenants/tenant-lanes.test.ts";
+const GATE = "test/core/broker/queues/tenants/tenant-gate.test.ts";
+const LENDER = "test/core/broker/queues/tenants/tenant-lender.test.ts";
+const LANES = "test/core/broker/queues/tenants/tenant-lanes.test.ts";
 
 export const tenantMutants: readonly Mutant[] = [
   leftTo(SCENARIOS, inPart("a new leader forgets the running jobs of tenants", "gate", "jobs.tenants ?? []", "[]")),

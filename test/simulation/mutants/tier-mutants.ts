@@ -2,17 +2,17 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("tiers");
 
-const APPLIED = "replica/applied-state.js";
-const ROUNDS = "broker/tiers/upload/rounds.js";
-const WRITER = "broker/tiers/upload/term-writer.js";
-const ORPHANS = "broker/tiers/upload/collect-orphans.js";
-const REPLICA = "broker/tiers/upload/tiered-replica.js";
+const APPLIED = "core/replica/applied-state.js";
+const ROUNDS = "core/broker/tiers/upload/rounds.js";
+const WRITER = "core/broker/tiers/upload/term-writer.js";
+const ORPHANS = "core/broker/tiers/upload/collect-orphans.js";
+const REPLICA = "core/broker/tiers/upload/tiered-replica.js";
 const PUT = "store.put(keyOf(this.folder, nameOf(named)), content)";
 
 const inScenario = (file: string, ...mistake: Parameters<typeof mutant>): Mutant =>
   leftTo(`test/simulation/scenarios/tier-${file}.slow.test.ts`, mutant(...mistake));
 
-/** The numbers are those of the invariants in src/broker/tiers/README.md. */
+/** The numbers are those of the invariants in src/core/broker/tiers/README.md. */
 export const tierMutants: readonly Mutant[] = [
   // 1. A needed entry is in some tier.
   mutant("an object enters the state although its upload has failed", [WRITER, PUT, `${PUT}.catch(() => {})`]),
@@ -23,7 +23,11 @@ export const tierMutants: readonly Mutant[] = [
     "this.#snapshots.cutBefore(Math.max(start, this.#options.log.startOffset),",
   ]),
   // 2. The log decides.
-  mutant("names have neither an end nor a number", [WRITER, "this.#writes++", "0"], ["broker/tiers/objects/object-names.js", "padded(last)", "padded(first)"]),
+  mutant(
+    "names have neither an end nor a number",
+    [WRITER, "this.#writes++", "0"],
+    ["core/broker/tiers/objects/object-names.js", "padded(last)", "padded(first)"],
+  ),
   mutant("the search for orphans deletes uploads that began after it", [ORPHANS, "compareWrites(named, before) >= 0", "false"]),
   // 3. Deletion comes last.
   mutant("objects are deleted before the manifest drops them", [
@@ -31,10 +35,10 @@ export const tierMutants: readonly Mutant[] = [
     "this.#drop(needs)",
     "this.#drop(needs).then(() => (this.garbage.release(() => true), this.garbage.deleteReleased(this.#writer)))",
   ]),
-  inScenario("forks", "a copy of a cluster takes newer objects for orphans", ["broker/tiers/upload/tier-leader.js", "this.#forkCheck.run()", "true"]),
+  inScenario("forks", "a copy of a cluster takes newer objects for orphans", ["core/broker/tiers/upload/tier-leader.js", "this.#forkCheck.run()", "true"]),
   inScenario("forks", "a copy of a cluster deletes without a roll call", [WRITER, "this.services.claim.checkAlone()", "undefined"]),
   mutant("orphans stay in the store", [ORPHANS, "writer.delete(name)", "undefined"]),
-  mutant("the objects of a deleted topic stay in the store", ["broker/tiers/owner/topic-purge.js", "this.#empty(topicId, folder)", "0"]),
+  mutant("the objects of a deleted topic stay in the store", ["core/broker/tiers/owner/topic-purge.js", "this.#empty(topicId, folder)", "0"]),
   // 4. Retention may overtake a round.
   inScenario("uploads", "uploads insist on entries that retention has deleted", [ROUNDS, "this.#firstToUpload(capture)", "(state.storedThrough() + 1)"]),
   // 5. Nothing local waits for the store, and nothing is deleted to make room.
@@ -44,16 +48,24 @@ export const tierMutants: readonly Mutant[] = [
     [REPLICA, "Math.min(expired, checked, ...damaged.map(({ first }) => first - 1))", "isDiskLow ? 1e9 : Math.min(expired, checked)"],
     [APPLIED, "Math.min(through, stored)", "through === 1e9 ? this.appliedIndex : Math.min(through, stored)"],
   ),
-  inScenario("reads", "the description of a queue group waits for the store", ["broker/tiers/state/stored-time.js", "parts.length === 0", "true"]),
+  inScenario("reads", "the description of a queue group waits for the store", ["core/broker/tiers/state/stored-time.js", "parts.length === 0", "true"]),
   // 6. Damage is reported and repaired.
-  inScenario("uploads", "the leader reads an object back without its checksum", ["broker/tiers/upload/repair.js", "crc32(content) === part.crc32", "true"]),
+  inScenario("uploads", "the leader reads an object back without its checksum", [
+    "core/broker/tiers/upload/repair.js",
+    "crc32(content) === part.crc32",
+    "true",
+  ]),
   inScenario("reads", "a reader does not report damage to the leader", [
-    "broker/tiers/read/history.js",
+    "core/broker/tiers/read/history.js",
     "this.#parts.suspect(this.#replica, thrown.part)",
     "undefined",
   ]),
-  inScenario("faults", "a repair relies on aborts that the state has forgotten", ["broker/tiers/upload/aborted-among.js", "baseOffset < knownFrom", "false"]),
-  inScenario("faults", "a page counts as damaged after it was opened", ["broker/tiers/state/tier-state.js", "part.first > first", "part.last >= first"]),
+  inScenario("faults", "a repair relies on aborts that the state has forgotten", [
+    "core/broker/tiers/upload/aborted-among.js",
+    "baseOffset < knownFrom",
+    "false",
+  ]),
+  inScenario("faults", "a page counts as damaged after it was opened", ["core/broker/tiers/state/tier-state.js", "part.first > first", "part.last >= first"]),
   // 7. The state stays small.
   mutant("old objects never move into pages", [ROUNDS, "at >= oldestParts", "false"]),
 ];

@@ -2,19 +2,19 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("transactions");
 
-const COORDINATOR = "broker/transactions/coordinator/coordinator.js";
-const DECISIONS = "broker/transactions/coordinator/coordinator-state.js";
-const PARTICIPANT = "broker/transactions/participant/participant.js";
-const OPEN = "broker/transactions/participant/open-transactions.js";
-const QUEUE_STATE = "broker/queues/state/queue-state.js";
+const COORDINATOR = "core/broker/transactions/coordinator/coordinator.js";
+const DECISIONS = "core/broker/transactions/coordinator/coordinator-state.js";
+const PARTICIPANT = "core/broker/transactions/participant/participant.js";
+const OPEN = "core/broker/transactions/participant/open-transactions.js";
+const QUEUE_STATE = "core/broker/queues/state/queue-state.js";
 
-const STATE_TESTS = "test/broker/transactions/open-transactions.test.ts";
+const STATE_TESTS = "test/core/broker/transactions/open-transactions.test.ts";
 
-/** The numbers in the names are those of the rules in src/broker/transactions/README.md. */
+/** The numbers in the names are those of the rules in src/core/broker/transactions/README.md. */
 export const transactionMutants: readonly Mutant[] = [
   mutant(
     "rule 1: a coordinator forgets a commit when the first participant has its marker",
-    ["broker/transactions/coordinator/marker-sender.js", "missing: participants.length }", "missing: Math.min(1, participants.length) }"],
+    ["core/broker/transactions/coordinator/marker-sender.js", "missing: participants.length }", "missing: Math.min(1, participants.length) }"],
     [COORDINATOR, "this.#complete() }, COMPLETE_MS)", "this.#complete() }, 1)"],
   ),
   mutant("rule 1: a participant that asks about a decided transaction is told to commit", [
@@ -52,10 +52,10 @@ export const transactionMutants: readonly Mutant[] = [
       "generation, offset: toOffset(offset)",
     ]),
   ),
-  leftTo(STATE_TESTS, mutant("rule 7: a step settles a held job", ["broker/queues/state/group-steps.js", "if (held.has(offset))", "if (false)"])),
+  leftTo(STATE_TESTS, mutant("rule 7: a step settles a held job", ["core/broker/queues/state/group-steps.js", "if (held.has(offset))", "if (false)"])),
   mutant("rule 7: an abort finishes the held jobs", [OPEN, 'isCommitted ? "done" : "postponed"', '"done"']),
   mutant("rule 8: a queue group does not stop at the readable offset", [
-    "broker/queues/dispatch/job-filter.js",
+    "core/broker/queues/dispatch/job-filter.js",
     "const readable = readableOffset(this.#parts.partition.replica)",
     "const readable = this.#parts.partition.replica.highWatermark",
   ]),
@@ -66,13 +66,17 @@ export const transactionMutants: readonly Mutant[] = [
   ]),
   leftTo(
     "test/simulation/scenarios/transaction-trim.test.ts",
-    mutant("rule 8: a trim discards the jobs of an open transaction", ["broker/retention/trim.js", "beforeTrim(replica, end)", "beforeTrim(replica, before)"]),
+    mutant("rule 8: a trim discards the jobs of an open transaction", [
+      "core/broker/retention/trim.js",
+      "beforeTrim(replica, end)",
+      "beforeTrim(replica, before)",
+    ]),
   ),
   mutant("rule 8: an abort leaves its records in the queue groups", [QUEUE_STATE, "group.omit(from, to);", ";"]),
   leftTo(
     STATE_TESTS,
     mutant("rule 8: a queue group that begins gets the records of earlier aborts", [
-      "broker/queues/state/omit-aborted.js",
+      "core/broker/queues/state/omit-aborted.js",
       "group.omit(start, aborted.nextGap(start));",
       "",
     ]),
@@ -83,7 +87,7 @@ export const transactionMutants: readonly Mutant[] = [
     "return undefined;",
   ]),
   mutant("rule 10: a new instance of a name does not fence the earlier ones", [
-    "routing/producer-ids.js",
+    "server/routing/producer-ids.js",
     "await fenceEarlier(this.#routing, instance, context);",
     "",
   ]),

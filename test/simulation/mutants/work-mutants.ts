@@ -2,17 +2,17 @@ import { leftTo, type Mutant, mutantsOf } from "./mutant.js";
 
 const mutant = mutantsOf("streams");
 
-const WORK = "routing/streams/work.js";
-const HELD = "routing/streams/work/held-jobs.js";
-const LINK = "routing/streams/work/work-link.js";
-const LINKS = "routing/streams/work/work-links.js";
-const ROOM = "routing/streams/work/divide-room.js";
-const SETTLEMENTS = "routing/streams/work/settlements.js";
-const STREAM = "protocols/grpc/queues/job-stream.js";
+const WORK = "server/routing/streams/work.js";
+const HELD = "server/routing/streams/work/held-jobs.js";
+const LINK = "server/routing/streams/work/work-link.js";
+const LINKS = "server/routing/streams/work/work-links.js";
+const ROOM = "server/routing/streams/work/divide-room.js";
+const SETTLEMENTS = "server/routing/streams/work/settlements.js";
+const STREAM = "api/queues/job-stream.js";
 
 const FAULTS = "test/simulation/scenarios/job-stream-faults.slow.test.ts";
 const SCENARIOS = "test/simulation/scenarios/job-stream.test.ts";
-const FAKES = "test/routing/streams/work.test.ts";
+const FAKES = "test/server/routing/streams/work.test.ts";
 
 const underFaults: readonly Mutant[] = [
   mutant("a relayed worker stays with a former leader's settlements", [SETTLEMENTS, "link !== this.#toLeader(settlement.partition)", "false"]),
@@ -31,8 +31,8 @@ const inScenarios: readonly Mutant[] = [
   mutant("a broker that is cut off keeps its workers", [WORK, "isCutOff ? this.#cutOffMs + relayedWorkLimits.tickMs : 0", "0"]),
   mutant("a relayed worker that has left keeps its jobs", [WORK, "of this.#held.running)", "of [])"]),
   mutant("a fenced relayed worker attaches again", [LINKS, "if (isFenced ||", "if ("]),
-  mutant("a pong overtakes the jobs that use recalled credit", ["protocols/grpc/queues/work-stream.js", "this.#stream.context.forwarded &&", "false &&"]),
-  mutant("a local pong overtakes the jobs that use recalled credit", ["routing/streams/work/local-channel.js", "(this.#reserved > 0 &&", "(false &&"]),
+  mutant("a pong overtakes the jobs that use recalled credit", ["api/queues/work-stream.js", "this.#stream.context.forwarded &&", "false &&"]),
+  mutant("a local pong overtakes the jobs that use recalled credit", ["server/routing/streams/work/local-channel.js", "(this.#reserved > 0 &&", "(false &&"]),
 ];
 
 const withFakes: readonly Mutant[] = [

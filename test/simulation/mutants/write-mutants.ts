@@ -7,20 +7,20 @@ const foundBy =
     leftTo(tests, mutant(`write: ${name}`, [file, find, replace]));
 const inSlowScenario = foundBy("test/simulation/scenarios/send.slow.test.ts");
 const inScenario = foundBy("test/simulation/scenarios/send.test.ts");
-const inUnit = foundBy("test/routing/streams/write.test.ts");
-const inFencing = foundBy("test/routing/streams/write-fencing.test.ts");
+const inUnit = foundBy("test/server/routing/streams/write.test.ts");
+const inFencing = foundBy("test/server/routing/streams/write-fencing.test.ts");
 
-const WRITE = "routing/streams/write.js";
-const QUEUE = "routing/streams/write/write-queue.js";
-const VERDICT = "routing/streams/write/verdict.js";
-const SEND = "protocols/grpc/send-stream.js";
+const WRITE = "server/routing/streams/write.js";
+const QUEUE = "server/routing/streams/write/write-queue.js";
+const VERDICT = "server/routing/streams/write/verdict.js";
+const SEND = "api/send-stream.js";
 
 export const writeMutants: readonly Mutant[] = [
   inSlowScenario("a batch without an answer is sent again in a new epoch", VERDICT, 'error.wasSent ? "no answer" : "passing"', '"sequences"'),
-  inSlowScenario("a batch on a broken stream counts as unsent", "protocols/grpc/relay/produce-relay.js", "!this.#unsent.has(id)", "false"),
+  inSlowScenario("a batch on a broken stream counts as unsent", "api/relay/produce-relay.js", "!this.#unsent.has(id)", "false"),
   inSlowScenario(
     "a restarted broker has its former producer id",
-    "routing/routing.js",
+    "server/routing/routing.js",
     "producerIds.take(WRITER_OWNER)",
     "({ producerId: 1, epoch: 0, epochs: 99 })",
   ),
@@ -37,9 +37,9 @@ export const writeMutants: readonly Mutant[] = [
     "this.#settle(part, unknown);\n        this.#epoch = undefined;",
     "this.#settle(part, unknown);",
   ),
-  inFencing("a new queue begins with the first epoch", "routing/streams/write/write-producer.js", "identity.usedEpochs++", "0"),
+  inFencing("a new queue begins with the first epoch", "server/routing/streams/write/write-producer.js", "identity.usedEpochs++", "0"),
   inFencing("a new id follows an unknown outcome", QUEUE, "producer.newEpoch(this.#unfenced)", "producer.newEpoch()"),
-  inFencing("a queue with an unfenced batch is freed", "routing/streams/write/writer.js", "queue.mayBeFreed", "queue.isEmpty"),
+  inFencing("a queue with an unfenced batch is freed", "server/routing/streams/write/writer.js", "queue.mayBeFreed", "queue.isEmpty"),
   inUnit("ended calls leave any number of records behind", WRITE, "writer.isOverfull", "false"),
   inUnit("an ended call withdraws records that are sent", QUEUE, "if (!part.isSent)", "if (true)"),
   inUnit("a replaced leader has certainly not written its batch", QUEUE, "this.#batch.isInDoubt = true;", ""),
@@ -48,13 +48,18 @@ export const writeMutants: readonly Mutant[] = [
   inUnit("records for a deleted topic go to its successor", QUEUE, "if (view.partitionOf(this.#replicaSetId)", "if (view.partition(this.#at)"),
   inUnit("a stream looks a topic up only once", WRITE, "{ ...call }", "call"),
   inUnit("one bad record fails the whole shared batch", VERDICT, 'isShared ? "split" : "refuse"', '"refuse"'),
-  inUnit("duplicates keep their positions in the shared batch", "routing/streams/write/shared-batch.js", "duplicate.position - first", "duplicate.position"),
+  inUnit(
+    "duplicates keep their positions in the shared batch",
+    "server/routing/streams/write/shared-batch.js",
+    "duplicate.position - first",
+    "duplicate.position",
+  ),
   inUnit("queued records ignore the failure of their chain", QUEUE, "part.link?.isRefused() === true", "false"),
-  inUnit("a write overtakes one that waits", "routing/streams/write/write-lines.js", "line === undefined ? admit() : line.end.then(admit)", "admit()"),
+  inUnit("a write overtakes one that waits", "server/routing/streams/write/write-lines.js", "line === undefined ? admit() : line.end.then(admit)", "admit()"),
   inUnit("permissions are not checked", WRITE, "awaitPermission, awaitTopic", "awaitTopic"),
   inUnit("quotas are not charged", WRITE, "[awaitQuota, ", "["),
   inUnit("a full queue does not hold back its writers", WRITE, "queues.some((queue) => queue.isFull)", "false"),
   inUnit("one stalled partition may take all memory", QUEUE, " * FREE_SHARE", ""),
   inUnit("other producers take all freed memory of the leader", QUEUE, "full !== undefined", "false"),
-  inUnit("idle queues are kept", "routing/streams/write/writer.js", "queue.mayBeFreed && !queue.wasUsed", "false"),
+  inUnit("idle queues are kept", "server/routing/streams/write/writer.js", "queue.mayBeFreed && !queue.wasUsed", "false"),
 ];

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metadata, ServerCredentials, type UntypedServiceImplementation } from "@grpc/grpc-js";
-import { decodePeerMessage, encodePeerMessage, PROTOCOL_VERSION, parcelsOf } from "../../../src/links/peer-message-codec.js";
-import { peerService } from "../../../src/links/peer-service.js";
+import { decodePeerMessage, encodePeerMessage, PROTOCOL_VERSION, parcelsOf } from "../../../src/core/links/peer-message-codec.js";
+import { peerService } from "../../../src/core/links/peer-service.js";
 import { type MessageRates, noMessageFaults } from "../../../src/testing/network/message-faults.js";
-import { heartbeatEnvelope } from "../../links/peer-arbitraries.js";
+import { heartbeatEnvelope } from "../../core/links/peer-arbitraries.js";
 import type { ClientStream, ServerStream } from "./echo-service.js";
 import { TestNetwork } from "./test-network.js";
 

@@ -1,7 +1,7 @@
 import { QuireError } from "../../../src/base/errors.js";
 import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId } from "../../../src/base/ids.js";
-import type { LocalReplicaManager } from "../../../src/replica/replica-manager.js";
-import type { ReplicaRecord } from "../../../src/storage/replica-store.js";
+import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
+import type { ReplicaRecord } from "../../../src/core/storage/replica-store.js";
 import type { Actor } from "../../../src/testing/kernel/event-queue.js";
 import type { Machine } from "../../../src/testing/kernel/machine.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";

@@ -1,6 +1,6 @@
 import { KIB } from "../../../src/base/limits.js";
-import { tierLimits } from "../../../src/broker/tiers/tiers-port.js";
-import type { LocalReplicaManager } from "../../../src/replica/replica-manager.js";
+import { tierLimits } from "../../../src/core/broker/tiers/tiers-port.js";
+import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
 import { SimNetwork } from "../../../src/testing/network/sim-network.js";
 import { checkAmqpSafety, findUnfinished } from "../checkers/amqp/check-amqp.js";
 import { checkHistory } from "../checkers/check-history.js";

@@ -1,7 +1,7 @@
 /** The state of all replicas in running brokers, for deciding whether a cluster has settled. */
 import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId } from "../../../src/base/ids.js";
-import type { LocalReplica } from "../../../src/replica/replica.js";
-import type { LocalReplicaManager } from "../../../src/replica/replica-manager.js";
+import type { LocalReplica } from "../../../src/core/replica/replica.js";
+import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
 import { whyUnsettled } from "../checkers/final-agreement.js";
 import type { SettlingReplica } from "../checkers/observations.js";
 

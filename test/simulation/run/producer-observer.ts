@@ -1,9 +1,9 @@
 import { offset, type ReplicaSetId } from "../../../src/base/ids.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { isMerged, partsOf } from "../../../src/broker/formats/merged-index.js";
-import type { PartitionState } from "../../../src/broker/partition/partition-state.js";
-import { ProducerTable } from "../../../src/broker/producers/producer-table.js";
-import { decodeProducersEntry } from "../../../src/broker/producers/producers-entry.js";
+import { isMerged, partsOf } from "../../../src/core/broker/formats/merged-index.js";
+import type { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
+import { ProducerTable } from "../../../src/core/broker/producers/producer-table.js";
+import { decodeProducersEntry } from "../../../src/core/broker/producers/producers-entry.js";
 import { AppliedProducers } from "../checkers/applied-producers.js";
 import { Violation } from "../checkers/violation.js";
 import type { PartitionNames } from "./partition-names.js";

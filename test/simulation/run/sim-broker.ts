@@ -1,17 +1,17 @@
 import { KIB } from "../../../src/base/limits.js";
 import type { ProcessUsage } from "../../../src/base/ports.js";
-import type { TierStore } from "../../../src/broker/tiers/tiers-port.js";
-import type { ProtocolName } from "../../../src/config/listeners.js";
-import { resolve } from "../../../src/config/resolve.js";
-import type { Config } from "../../../src/config/settings.js";
+import type { TierStore } from "../../../src/core/broker/tiers/tiers-port.js";
 import { type RunningBroker, startBroker } from "../../../src/node/broker.js";
 import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";
+import type { ProtocolName } from "../../../src/server/config/listeners.js";
+import { resolve } from "../../../src/server/config/resolve.js";
+import type { Config } from "../../../src/server/config/settings.js";
 // A broker loads its listener on demand. That takes real time, during which the simulated time would go on.
-import "../../../src/protocols/amqp/amqp-listener.js";
-import "../../../src/protocols/mqtt/mqtt-listener.js";
-import "../../../src/protocols/rocketmq/rocketmq-listener.js";
-import type { LocalReplicaManager } from "../../../src/replica/replica-manager.js";
-import type { Routing } from "../../../src/routing/routing.js";
+import "../../../src/protocols/amqp/listener/amqp-listener.js";
+import "../../../src/protocols/mqtt/listener/mqtt-listener.js";
+import "../../../src/protocols/rocketmq/listener/rocketmq-listener.js";
+import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
+import type { Routing } from "../../../src/server/routing/routing.js";
 import { listenerFlags } from "../../../src/testing/broker-configs.js";
 import { Machine } from "../../../src/testing/kernel/machine.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";

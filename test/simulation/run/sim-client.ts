@@ -4,7 +4,7 @@ import type { StartMemberHost } from "../../../src/client/consume/member-message
 import type { ConnectOptions } from "../../../src/client/options/connect-options.js";
 import type { Quire } from "../../../src/client/quire.js";
 import type { ClientPorts } from "../../../src/client/shared/client-ports.js";
-import type { ByteSocket } from "../../../src/listener/socket-port.js";
+import type { ByteSocket } from "../../../src/server/listener/socket-port.js";
 import { Machine } from "../../../src/testing/kernel/machine.js";
 import type { SimProcess } from "../../../src/testing/kernel/sim-process.js";
 import type { SimNetwork } from "../../../src/testing/network/sim-network.js";

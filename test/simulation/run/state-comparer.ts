@@ -1,4 +1,4 @@
-import type { findState } from "../../../src/broker/partition/partition-state.js";
+import type { findState } from "../../../src/core/broker/partition/partition-state.js";
 import type { SimBroker } from "./sim-broker.js";
 
 export type StateOf = (replica: Parameters<typeof findState>[0]) => { readonly isEmpty: boolean; encode(): Buffer } | undefined;

@@ -1,7 +1,7 @@
 import type { ReplicaSetId } from "../../../src/base/ids.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { decodeTrimEntry } from "../../../src/broker/formats/trim-entry.js";
-import type { StateMachine } from "../../../src/replica/replica-ports.js";
+import { decodeTrimEntry } from "../../../src/core/broker/formats/trim-entry.js";
+import type { StateMachine } from "../../../src/core/replica/replica-ports.js";
 import { Violation } from "../checkers/violation.js";
 import type { HistoryRecorder } from "./history-recorder.js";
 import type { PartitionNames } from "./partition-names.js";

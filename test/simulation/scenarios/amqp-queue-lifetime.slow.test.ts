@@ -1,9 +1,9 @@
 /** The end of a stored queue, and changes of its rules, lose no message that is still owed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { amqpLimits } from "../../../src/base/amqp/amqp-limits.js";
 import { QuireError } from "../../../src/base/errors.js";
-import type { StoredQueue } from "../../../src/routing/amqp/stored/stored-queue.js";
+import { amqpLimits } from "../../../src/protocols/amqp/model/amqp-limits.js";
+import type { StoredQueue } from "../../../src/protocols/amqp/service/stored/stored-queue.js";
 import { at, messageTo, policySpec, queueSpec } from "../../support/amqp/specs.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { connectAmqp } from "./connect-amqp.js";

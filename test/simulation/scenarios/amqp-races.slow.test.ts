@@ -1,7 +1,7 @@
 /** Messages and consumers that race with changes of the topology. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QueueLeaders } from "../../../src/routing/amqp/stored/queue-leaders.js";
+import { QueueLeaders } from "../../../src/protocols/amqp/service/stored/queue-leaders.js";
 import type { RawClient } from "../../support/amqp/raw-client.js";
 import { at, exchangeSpec, messageTo, toQueue } from "../../support/amqp/specs.js";
 import type { SimBroker } from "../run/sim-broker.js";

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Permission } from "../../../src/base/access/access.js";
-import type { Topology, TopologyCall } from "../../../src/routing/amqp/topology-port.js";
-import { ownSessionCall } from "../../../src/routing/streams/own-session-call.js";
+import type { Topology, TopologyCall } from "../../../src/protocols/amqp/service/topology-port.js";
+import { ownSessionCall } from "../../../src/server/routing/streams/own-session-call.js";
 import { at, exchangeSpec, messageTo, policySpec, queueSpec, toExchange, toQueue } from "../../support/amqp/specs.js";
 import { fakeSessionCall } from "../../support/fake-session-call.js";
 import type { SimBroker } from "../run/sim-broker.js";

@@ -1,7 +1,7 @@
 /** Messages whose writes wait while their queue is deleted. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Topology } from "../../../src/routing/amqp/topology-port.js";
+import type { Topology } from "../../../src/protocols/amqp/service/topology-port.js";
 import { at, messageTo, queueSpec } from "../../support/amqp/specs.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { Scenario, SECOND_MS } from "./scenario.js";

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { relative } from "node:path";
 import type { CreateTopicOptions } from "../../../src/client/index.js";
-import type { ProtocolName } from "../../../src/config/listeners.js";
+import type { ProtocolName } from "../../../src/server/config/listeners.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PartitionState } from "../../../src/broker/partition/partition-state.js";
-import { QueueState } from "../../../src/broker/queues/state/queue-state.js";
-import type { Replica } from "../../../src/replica/replica-ports.js";
+import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
+import { QueueState } from "../../../src/core/broker/queues/state/queue-state.js";
+import type { Replica } from "../../../src/core/replica/replica-ports.js";
 import { callUnary } from "../../../src/wire/call.js";
 import { queueService } from "../../../src/wire/services.js";
 import type { SimBroker } from "../run/sim-broker.js";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findState } from "../../../src/broker/partition/partition-state.js";
-import { FlowState } from "../../../src/broker/queues/flows/flow-state.js";
 import type { FlowDescription } from "../../../src/client/index.js";
+import { findState } from "../../../src/core/broker/partition/partition-state.js";
+import { FlowState } from "../../../src/core/broker/queues/flows/flow-state.js";
 import { FlowStage } from "./flow-stage.js";
 import { GROUP, MINUTE_MS, numbers, SECOND_MS } from "./scenario.js";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { HalfState } from "../../../src/broker/half-messages/half-state.js";
-import { findState } from "../../../src/broker/partition/partition-state.js";
+import { findState } from "../../../src/core/broker/partition/partition-state.js";
+import { HalfState } from "../../../src/protocols/rocketmq/state/half-state.js";
 import { clientChannelOptions } from "../../../src/wire/channel-options.js";
 import { halfProducer, sortedValues } from "../../support/rocketmq/half-producer.js";
 import { RawClient } from "../../support/rocketmq/raw-client.js";

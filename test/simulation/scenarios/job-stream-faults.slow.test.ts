@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { termOfLease } from "../../../src/broker/queues/state/lease-id.js";
-import { parseJobToken } from "../../../src/protocols/grpc/queues/job-token.js";
+import { parseJobToken } from "../../../src/api/queues/job-token.js";
+import { termOfLease } from "../../../src/core/broker/queues/state/lease-id.js";
 import { atEveryStep, STEP_FAULTS, type StepFault, type StepRun } from "./every-step.js";
 import { GROUP, numbers } from "./scenario.js";
 import { StreamWorker } from "./stream-worker.js";

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Topic } from "../../../src/client/index.js";
-import { append } from "../../../src/routing/append.js";
-import { encodeRecords } from "../../../src/routing/encode-batch.js";
-import { write } from "../../../src/routing/streams/write.js";
+import { append } from "../../../src/server/routing/append.js";
+import { encodeRecords } from "../../../src/server/routing/encode-batch.js";
+import { write } from "../../../src/server/routing/streams/write.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { Scenario, SECOND_MS } from "./scenario.js";
 import { call } from "./stored-queue-support.js";

@@ -1,8 +1,8 @@
 /** Each test holds one moment of an exchange open, which a stride of steps could miss. */
 import assert from "node:assert/strict";
-import { mqttLimits } from "../../../src/base/mqtt/mqtt-limits.js";
-import { CoordinatorState } from "../../../src/broker/mqtt/sessions/coordinator-state.js";
-import { findState } from "../../../src/broker/partition/partition-state.js";
+import { findState } from "../../../src/core/broker/partition/partition-state.js";
+import { mqttLimits } from "../../../src/protocols/mqtt/model/mqtt-limits.js";
+import { CoordinatorState } from "../../../src/protocols/mqtt/state/sessions/coordinator-state.js";
 import { lasting } from "../../support/mqtt/mqtt-scenario.js";
 import { connectPacket } from "../../support/mqtt/raw-client.js";
 import { ALL_NAMES } from "../run/mqtt/device.js";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mqttLimits } from "../../../src/base/mqtt/mqtt-limits.js";
+import { mqttLimits } from "../../../src/protocols/mqtt/model/mqtt-limits.js";
 import { ALL_NAMES } from "../run/mqtt/device.js";
 import { testEveryStep } from "./mqtt-stage.js";
 import { MINUTE_MS, SECOND_MS } from "./scenario.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KIB, MIB } from "../../../src/base/limits.js";
-import type { Published } from "../../../src/routing/amqp/amqp-queue.js";
+import type { Published } from "../../../src/protocols/amqp/service/amqp-queue.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { atEveryStep } from "./every-step.js";
 import { MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";

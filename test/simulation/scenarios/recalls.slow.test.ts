@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { protoTimeOf } from "../../../src/protocols/rocketmq/messages.js";
+import { protoTimeOf } from "../../../src/protocols/rocketmq/listener/messages.js";
 import { clientChannelOptions } from "../../../src/wire/channel-options.js";
 import { codeOf, RawClient } from "../../support/rocketmq/raw-client.js";
 import { GROUP, numbers, Scenario, SECOND_MS } from "./scenario.js";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../../src/base/limits.js";
-import { Rounds } from "../../../src/broker/merge/rounds.js";
-import { PeerLink } from "../../../src/links/peer-link.js";
-import { offerKafkaBatch } from "../../../src/protocols/kafka/records/offer-kafka-batch.js";
-import { Journal } from "../../../src/storage/journal/journal.js";
+import { Rounds } from "../../../src/core/broker/merge/rounds.js";
+import { PeerLink } from "../../../src/core/links/peer-link.js";
+import { Journal } from "../../../src/core/storage/journal/journal.js";
+import { offerKafkaBatch } from "../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
 import { BASE_TIMESTAMP_MS, batchOf } from "../../support/batches.js";
 import { kafkaBatch, kafkaRecord } from "../../support/kafka-records.js";
 import { numbers, Scenario, SECOND_MS } from "./scenario.js";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Deliverer } from "../../../src/outbox/deliverer.js";
-import { resolveRelayOptions } from "../../../src/outbox/relay-options.js";
-import type { Delivery, RelayTables } from "../../../src/outbox/relay-tables.js";
-import { Tickets } from "../../../src/outbox/tickets.js";
+import { Deliverer } from "../../../src/client/outbox/deliverer.js";
+import { resolveRelayOptions } from "../../../src/client/outbox/relay-options.js";
+import type { Delivery, RelayTables } from "../../../src/client/outbox/relay-tables.js";
+import { Tickets } from "../../../src/client/outbox/tickets.js";
 import { MINUTE_MS, numbers, Scenario, SECOND_MS } from "./scenario.js";
 import { readAll } from "./transaction-support.js";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { fieldOf, integerOf } from "../../../src/base/amqp/field-table.js";
-import { tableOfJson } from "../../../src/base/amqp/table-json.js";
 import type { QuireError } from "../../../src/base/errors.js";
-import type { AmqpQueue, Delivery, Disposition, QueueConsumer, Subscription } from "../../../src/routing/amqp/amqp-queue.js";
-import { ownSessionCall } from "../../../src/routing/streams/own-session-call.js";
+import { fieldOf, integerOf } from "../../../src/protocols/amqp/model/field-table.js";
+import { tableOfJson } from "../../../src/protocols/amqp/model/table-json.js";
+import type { AmqpQueue, Delivery, Disposition, QueueConsumer, Subscription } from "../../../src/protocols/amqp/service/amqp-queue.js";
+import { ownSessionCall } from "../../../src/server/routing/streams/own-session-call.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import type { Scenario } from "./scenario.js";
 

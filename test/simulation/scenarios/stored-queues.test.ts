@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { tableOfJson } from "../../../src/base/amqp/table-json.js";
+import { tableOfJson } from "../../../src/protocols/amqp/model/table-json.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 import { call, type ScenarioConsumer, ScenarioQueue } from "./stored-queue-support.js";

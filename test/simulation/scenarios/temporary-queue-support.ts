@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { tableOfJson } from "../../../src/base/amqp/table-json.js";
-import type { AmqpQueueSpec } from "../../../src/base/amqp/topology.js";
-import type { AmqpQueue } from "../../../src/routing/amqp/amqp-queue.js";
-import type { AmqpRouting } from "../../../src/routing/amqp/amqp-routing.js";
-import type { TopologyCall } from "../../../src/routing/amqp/topology-port.js";
+import { tableOfJson } from "../../../src/protocols/amqp/model/table-json.js";
+import type { AmqpQueueSpec } from "../../../src/protocols/amqp/model/topology.js";
+import type { AmqpQueue } from "../../../src/protocols/amqp/service/amqp-queue.js";
+import type { AmqpRouting } from "../../../src/protocols/amqp/service/amqp-routing.js";
+import type { TopologyCall } from "../../../src/protocols/amqp/service/topology-port.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import type { Scenario } from "./scenario.js";
 import { call, ScenarioConsumer } from "./stored-queue-support.js";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compactedOffset } from "../../../src/broker/readable-range.js";
+import { compactedOffset } from "../../../src/core/broker/readable-range.js";
 import { callUnary } from "../../../src/wire/call.js";
 import { backupService, produceService, transactionService } from "../../../src/wire/services.js";
 import type { MemoryTierStore } from "../../support/memory-tier-store.js";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { attachStore } from "../../../src/backup/attach-store.js";
 import { silentLogger } from "../../../src/base/ports.js";
-import { movedKey, type OwnerServices } from "../../../src/broker/tiers/owner/claims.js";
-import { HeldClaim } from "../../../src/broker/tiers/owner/held-claim.js";
+import { movedKey, type OwnerServices } from "../../../src/core/broker/tiers/owner/claims.js";
+import { HeldClaim } from "../../../src/core/broker/tiers/owner/held-claim.js";
+import { attachStore } from "../../../src/tools/backup/attach-store.js";
 import { numbers } from "./scenario.js";
 import { onTierStage, type TierStage } from "./tier-stage.js";
 

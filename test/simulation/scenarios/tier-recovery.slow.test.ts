@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger } from "../../../src/base/ports.js";
-import { compactedOffset } from "../../../src/broker/readable-range.js";
-import { RecoveredReplica } from "../../../src/broker/tiers/attach/recovered-replica.js";
-import { partitionFolder } from "../../../src/broker/tiers/objects/object-names.js";
-import { Pages } from "../../../src/broker/tiers/objects/pages.js";
-import type { TierServices } from "../../../src/broker/tiers/upload/tier-services.js";
 import type { CreateTopicOptions } from "../../../src/client/index.js";
+import { compactedOffset } from "../../../src/core/broker/readable-range.js";
+import { RecoveredReplica } from "../../../src/core/broker/tiers/attach/recovered-replica.js";
+import { partitionFolder } from "../../../src/core/broker/tiers/objects/object-names.js";
+import { Pages } from "../../../src/core/broker/tiers/objects/pages.js";
+import type { TierServices } from "../../../src/core/broker/tiers/upload/tier-services.js";
 import { GROUP, numbers } from "./scenario.js";
 import { lostAfter, type Script, upload, valuesOf } from "./tier-successor.js";
 

@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
-import { createBackup } from "../../../src/backup/create-backup.js";
-import { Destination } from "../../../src/backup/destination.js";
-import { planRestore } from "../../../src/backup/restore-plan.js";
-import { pointAt } from "../../../src/backup/restore-point.js";
-import { runRestore } from "../../../src/backup/run-restore.js";
 import { systemClock, systemRandom } from "../../../src/base/system-ports.js";
-import { MemoryStore } from "../../object-store/memory-store.js";
+import { createBackup } from "../../../src/tools/backup/create-backup.js";
+import { Destination } from "../../../src/tools/backup/destination.js";
+import { planRestore } from "../../../src/tools/backup/restore-plan.js";
+import { pointAt } from "../../../src/tools/backup/restore-point.js";
+import { runRestore } from "../../../src/tools/backup/run-restore.js";
+import { MemoryStore } from "../../core/object-store/memory-store.js";
 import { halfProducer } from "../../support/rocketmq/half-producer.js";
 import { RawClient } from "../../support/rocketmq/raw-client.js";
 import { GROUP, numbers } from "./scenario.js";

@@ -1,7 +1,7 @@
 /** A store that fails in one way, while everything else works. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compactedOffset } from "../../../src/broker/readable-range.js";
+import { compactedOffset } from "../../../src/core/broker/readable-range.js";
 import { numbers } from "./scenario.js";
 import { onTierStage, type TierStage } from "./tier-stage.js";
 import { attach, lostAfter, successor, upload, valuesOf } from "./tier-successor.js";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { KIB, MIB } from "../../../src/base/limits.js";
-import { findState } from "../../../src/broker/partition/partition-state.js";
-import { TierState } from "../../../src/broker/tiers/state/tier-state.js";
 import type { CreateTopicOptions } from "../../../src/client/index.js";
+import { findState } from "../../../src/core/broker/partition/partition-state.js";
+import { TierState } from "../../../src/core/broker/tiers/state/tier-state.js";
 import { MemoryTierStore } from "../../support/memory-tier-store.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { Scenario, type ScenarioClient } from "./scenario.js";

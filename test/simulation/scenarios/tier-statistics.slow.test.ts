@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { nodeId, replicaId } from "../../../src/base/ids.js";
 import { KIB } from "../../../src/base/limits.js";
 import { sumStores } from "../../../src/base/topics/tier-sums.js";
-import { reportCompleteness } from "../../../src/cluster/completeness.js";
+import { reportCompleteness } from "../../../src/core/cluster/completeness.js";
 import { onTierStage } from "./tier-stage.js";
 
 test("statistics and plans of moves follow the uploads through an outage of the store", () =>

@@ -1,6 +1,7 @@
 /** Clusters that use one store after each other. */
-import { type AttachChoices, attachStore } from "../../../src/backup/attach-store.js";
+
 import type { CreateTopicOptions, Topic } from "../../../src/client/index.js";
+import { type AttachChoices, attachStore } from "../../../src/tools/backup/attach-store.js";
 import { MemoryTierStore } from "../../support/memory-tier-store.js";
 import { onTierStage, type TierStage } from "./tier-stage.js";
 

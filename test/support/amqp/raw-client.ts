@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { amqpLimits } from "../../../src/base/amqp/amqp-limits.js";
-import type { FieldTable } from "../../../src/base/amqp/field-table.js";
-import type { MessageProperties } from "../../../src/base/amqp/message.js";
-import type { ByteSocket } from "../../../src/listener/socket-port.js";
-import { readBodySize, readProperties } from "../../../src/protocols/amqp/codec/content-header.js";
-import { FrameReader } from "../../../src/protocols/amqp/codec/frame-reader.js";
-import { FrameWriter } from "../../../src/protocols/amqp/codec/frame-writer.js";
-import { FRAME_END, type Frame, FrameType, PROTOCOL_HEADER } from "../../../src/protocols/amqp/codec/frames.js";
-import { readMethod } from "../../../src/protocols/amqp/codec/method-codec.js";
-import { type Content, type Domain, METHODS, type Method, type MethodKind } from "../../../src/protocols/amqp/codec/methods.js";
+import { readBodySize, readProperties } from "../../../src/protocols/amqp/listener/codec/content-header.js";
+import { FrameReader } from "../../../src/protocols/amqp/listener/codec/frame-reader.js";
+import { FrameWriter } from "../../../src/protocols/amqp/listener/codec/frame-writer.js";
+import { FRAME_END, type Frame, FrameType, PROTOCOL_HEADER } from "../../../src/protocols/amqp/listener/codec/frames.js";
+import { readMethod } from "../../../src/protocols/amqp/listener/codec/method-codec.js";
+import { type Content, type Domain, METHODS, type Method, type MethodKind } from "../../../src/protocols/amqp/listener/codec/methods.js";
+import { amqpLimits } from "../../../src/protocols/amqp/model/amqp-limits.js";
+import type { FieldTable } from "../../../src/protocols/amqp/model/field-table.js";
+import type { MessageProperties } from "../../../src/protocols/amqp/model/message.js";
+import type { ByteSocket } from "../../../src/server/listener/socket-port.js";
 
 /** A method of the broker. Only a delivery, a get-ok and a return have content. */
 export type Received<Kind extends MethodKind = MethodKind> = Method<Kind> & { readonly channel: number; readonly content?: Content };

@@ -1,7 +1,7 @@
 /** Declarations in the virtual host `/`, with arguments as JSON. */
-import type { AmqpMessage } from "../../../src/base/amqp/message.js";
-import { tableOfJson } from "../../../src/base/amqp/table-json.js";
-import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeSpec, ExchangeType, PolicySpec } from "../../../src/base/amqp/topology.js";
+import type { AmqpMessage } from "../../../src/protocols/amqp/model/message.js";
+import { tableOfJson } from "../../../src/protocols/amqp/model/table-json.js";
+import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeSpec, ExchangeType, PolicySpec } from "../../../src/protocols/amqp/model/topology.js";
 
 export const at = (name: string): AmqpName => ({ vhost: "/", name });
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { DropReason } from "../../../src/base/mqtt/losses.js";
+import type { DropReason } from "../../../src/protocols/mqtt/model/losses.js";
 import { Scenario, type ScenarioClient, SECOND_MS } from "../../simulation/scenarios/scenario.js";
 import { type ConnectOptions, RawClient } from "./raw-client.js";
 

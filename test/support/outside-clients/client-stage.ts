@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { untilComplete } from "../../../src/cli/status/until-complete.js";
 import { type Quire, QuireError } from "../../../src/client/index.js";
-import { freePorts } from "../../../src/local-cluster/free-ports.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { until, WAIT_MS_MAX } from "../until.js";
 import { type Protection, type SecuredCluster, withSecuredCluster } from "../with-secured-cluster.js";
 import { Program, type ProgramOptions } from "./program.js";

@@ -1,5 +1,5 @@
 import type { Topic } from "../../../src/client/index.js";
-import { ClientType, type Init, MessageType, type SystemProperties, TransactionResolution } from "../../../src/protocols/rocketmq/messages.js";
+import { ClientType, type Init, MessageType, type SystemProperties, TransactionResolution } from "../../../src/protocols/rocketmq/listener/messages.js";
 import { codeOf, type RawClient } from "./raw-client.js";
 
 const LIMITS = { timeoutMs: 3_000 };

@@ -11,7 +11,7 @@ import {
   type Status,
   type TelemetryCommand,
   type UnaryName,
-} from "../../../src/protocols/rocketmq/messages.js";
+} from "../../../src/protocols/rocketmq/listener/messages.js";
 import { callUnary, openBidi, openServerStream } from "../../../src/wire/call.js";
 import type { UnaryMethod } from "../../../src/wire/method.js";
 import type { Channel } from "../../../src/wire/transport.js";

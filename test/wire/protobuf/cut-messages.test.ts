@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import protobuf from "protobufjs";
-import { peerService } from "../../../src/links/peer-service.js";
+import { peerService } from "../../../src/core/links/peer-service.js";
 import { MalformedRequest } from "../../../src/wire/method.js";
 import { MalformedError } from "../../../src/wire/protobuf/proto-reader.js";
 import * as services from "../../../src/wire/services.js";

@@ -10,7 +10,7 @@ import { joined, MessageParts, serializerInParts } from "../../../src/wire/proto
 import { encode, encodeInParts, type Sink } from "../../../src/wire/protobuf/proto-writer.js";
 import { bytesField, varintField } from "../../../src/wire/protobuf/tags.js";
 import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
-import { listen, until } from "../../links/peer-harness.js";
+import { listen, until } from "../../core/links/peer-harness.js";
 
 function layout(sink: Sink, fields: readonly Buffer[]): void {
   for (const [at, field] of fields.entries()) {

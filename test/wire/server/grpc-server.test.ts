@@ -7,7 +7,7 @@ import { limits } from "../../../src/base/limits.js";
 import { systemClock } from "../../../src/base/system-ports.js";
 import { peerServerOptions } from "../../../src/wire/channel-options.js";
 import { GrpcServer, stopServer } from "../../../src/wire/server/grpc-server.js";
-import { listen, until } from "../../links/peer-harness.js";
+import { listen, until } from "../../core/links/peer-harness.js";
 
 test("the server grants its wide receive window to streams and to the connection", async () => {
   const server = new GrpcServer(peerServerOptions);

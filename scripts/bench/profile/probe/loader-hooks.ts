@@ -7,7 +7,7 @@ import type { LoadHook } from "node:module";
 export const WRAPPERS = "quire.profile.wrappers";
 
 /** The functions, and the modules that declare them. */
-const MODULES = { crc32: "base/algorithms/crc32.js", checkBatch: "broker/write/check-batch.js" } as const;
+const MODULES = { crc32: "base/algorithms/crc32.js", checkBatch: "core/broker/write/check-batch.js" } as const;
 
 /** Each gets a function of `MODULES`, and a way to replace it for all its callers. */
 export type Wrappers = Readonly<Record<keyof typeof MODULES, (original: never, replace: (wrapped: unknown) => void) => void>>;

@@ -1,12 +1,12 @@
 /** Users, access rules and quotas. The checks are those of the brokers. */
 import { resolve } from "node:path";
+import { passwordField, quotaField, rolesField, ruleField, storedName } from "../../../api/security/access-fields.js";
 import { type AccessRule, allows, OPERATIONS, principalsOf, RESOURCES } from "../../../base/access/access.js";
 import { checkRuleNamesAtLevel } from "../../../base/access/rule-names.js";
 import { SECURITY_LEVEL } from "../../../base/feature-level.js";
 import { plaintextError } from "../../../client/options/security-options.js";
-import { unicodeText } from "../../../config/read-file.js";
-import { readSmallFile } from "../../../config/yaml-file.js";
-import { passwordField, quotaField, rolesField, ruleField, storedName } from "../../../protocols/grpc/security/access-fields.js";
+import { unicodeText } from "../../../server/config/read-file.js";
+import { readSmallFile } from "../../../server/config/yaml-file.js";
 import { ifGiven } from "../../options/topic-settings.js";
 import { inlineYaml } from "../format/inline-yaml.js";
 import { choice, count, differencesOf, flag, list, record, type Shape, size, text, type ValueOf } from "../format/shapes.js";

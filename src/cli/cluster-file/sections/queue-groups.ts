@@ -1,4 +1,3 @@
-import { adoptedTopicOf } from "../../../base/amqp/queue-rules.js";
 import { JOB_FEATURES_LEVEL, QUEUES_LEVEL } from "../../../base/feature-level.js";
 import { type Filter, normalFilter } from "../../../base/filters/filter.js";
 import { checkQueueGroupName, checkQueueGroupNameAtLevel, checkTopicName } from "../../../base/names.js";
@@ -6,6 +5,7 @@ import { QUEUE_NUMBERS as bounds, changesKeeping, checkQueueSettings, defaultQue
 import { jobFeaturesNotEnabled } from "../../../base/refusals.js";
 import type { QueueOptions, QueueSummary, Quire } from "../../../client/index.js";
 import { rethrowWithOptionName, settingsOf } from "../../../client/queue/work-options.js";
+import { adoptedTopicOf } from "../../../protocols/amqp/model/queue-rules.js";
 import { queueLosses } from "../../explain/queue-losses.js";
 import { choice, count, duration, flag, record, type Shape, size, text, type ValueOf } from "../format/shapes.js";
 import { may, refuseSetting, type Section } from "./section.js";

@@ -1,7 +1,7 @@
 import type { Permission } from "../../../base/access/access.js";
+import { amqpQueues, bindings, exchanges, policies, virtualHosts } from "../../../protocols/amqp/tools/cluster-file/amqp-section.js";
+import { mqttMappings } from "../../../protocols/mqtt/tools/mappings-section.js";
 import { quotas, rules, users } from "./access.js";
-import { amqpQueues, bindings, exchanges, policies, virtualHosts } from "./amqp.js";
-import { mqttMappings } from "./mqtt-mappings.js";
 import { queueGroups } from "./queue-groups.js";
 import { schedules } from "./schedules.js";
 import type { Cluster, Section } from "./section.js";

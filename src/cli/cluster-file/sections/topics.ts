@@ -1,5 +1,3 @@
-import { forEachLimited } from "../../../backup/for-each-limited.js";
-import { checkOwnedTopicChange } from "../../../base/amqp/queue-parts.js";
 import { QuireError } from "../../../base/errors.js";
 import { KAFKA_CONFIGS_LEVEL } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
@@ -12,6 +10,8 @@ import { checkSchemasChange, SCHEMAS_TOPIC } from "../../../base/topics/schemas-
 import { turnsTieringOn } from "../../../base/topics/tiering.js";
 import { TIMESTAMP_TYPES } from "../../../base/topics/timestamp-type.js";
 import type { TopicDescription, TopicSettings, UpdateTopicOptions } from "../../../client/index.js";
+import { checkOwnedTopicChange } from "../../../protocols/amqp/model/queue-parts.js";
+import { forEachLimited } from "../../../tools/backup/for-each-limited.js";
 import { newRemovals } from "../../explain/new-removals.js";
 import { checkHigherQuorums } from "../../moves/check-higher-quorums.js";
 import { ifGiven } from "../../options/topic-settings.js";

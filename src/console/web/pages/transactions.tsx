@@ -1,4 +1,5 @@
 import type { OpenTransaction, TransactionList } from "../../../client/index.js";
+import { HalfMessageTopics } from "../../../protocols/rocketmq/web/half-messages.js";
 import type { AbortAnswer } from "../../api/messages.js";
 import { formatCount, formatDuration, plural, UNKNOWN } from "../model/format.js";
 import { formatPartitions, noneOpenText, omittedText, unreportedText } from "../model/transactions.js";
@@ -11,7 +12,6 @@ import { toast } from "../parts/toast.js";
 import { usePolled } from "../shell/polled.js";
 import { pathOf, post, RequestError } from "../shell/requests.js";
 import { mayChange, onCluster } from "../shell/rights.js";
-import { HalfMessageTopics } from "./half-messages.js";
 
 const POLL_MS = 2_000;
 

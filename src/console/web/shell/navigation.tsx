@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import type { MqttMappings } from "../../../client/index.js";
+import { isInUse } from "../../../protocols/amqp/web/amqp-model.js";
 import type { AmqpAnswer } from "../../api/messages.js";
-import { isInUse } from "../model/amqp.js";
 import { formatClock } from "../model/format.js";
 import { Logo } from "../parts/logo.js";
 import { toast } from "../parts/toast.js";

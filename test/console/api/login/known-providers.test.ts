@@ -7,9 +7,9 @@ import { type TestContext, test } from "node:test";
 import { silentLogger } from "../../../../src/base/ports.js";
 import { OpenIdProvider } from "../../../../src/console/api/login/openid-provider.js";
 import type { OpenIdSettings } from "../../../../src/console/console-security.js";
-import { JwtLogins, type JwtSettings } from "../../../../src/security/logins/jwt-logins.js";
-import { JwtVerifier } from "../../../../src/security/logins/jwt-verifier.js";
-import { signingKey } from "../../../security/logins/mock-provider.js";
+import { JwtLogins, type JwtSettings } from "../../../../src/server/security/logins/jwt-logins.js";
+import { JwtVerifier } from "../../../../src/server/security/logins/jwt-verifier.js";
+import { signingKey } from "../../../server/security/logins/mock-provider.js";
 import { FakeClock } from "../../../support/fake-clock.js";
 import { LoginProvider, type Traits } from "./login-provider.js";
 

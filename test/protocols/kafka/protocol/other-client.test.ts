@@ -8,7 +8,7 @@ import { OffsetCommit } from "../../../../src/protocols/kafka/protocol/generated
 import { OffsetFetch } from "../../../../src/protocols/kafka/protocol/generated/offset-fetch.js";
 import { encodeResponse, readRequestBody, readRequestHeader } from "../../../../src/protocols/kafka/protocol/headers.js";
 import { KafkaReader } from "../../../../src/protocols/kafka/protocol/reader.js";
-import { decodeAssignment } from "../consumer-protocol.js";
+import { decodeAssignment } from "../listener/consumer-protocol.js";
 
 const kafkajs = (path: string) => createRequire(import.meta.url)(`kafkajs/src/${path}`);
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { encodeRequest, encodeResponse, readRequestBody, readRequestHeader, readResponseBody } from "../../../../src/protocols/kafka/protocol/headers.js";
 import { KafkaReader } from "../../../../src/protocols/kafka/protocol/reader.js";
-import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../consumer-protocol.js";
+import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from "../listener/consumer-protocol.js";
 import { ALL_CODECS } from "./generated/all-codecs.js";
 import { messageOf, versionsOf } from "./messages.js";
 

@@ -1,5 +1,5 @@
-import type { Finish } from "../../../../src/broker/queues/state/group-state.js";
 import type { ChildJob } from "../../../../src/client/index.js";
+import type { Finish } from "../../../../src/core/broker/queues/state/group-state.js";
 import type { Problem } from "../violation.js";
 import { type IntendedJob, isUnfinished, type JobStory, jobsOfFlow, nameOf, resultOf } from "./job-story.js";
 

@@ -1,4 +1,4 @@
-import type { Qos } from "../../../../src/base/mqtt/message.js";
+import type { Qos } from "../../../../src/protocols/mqtt/model/message.js";
 
 export type Complain = (invariant: string, actual: string) => void;
 

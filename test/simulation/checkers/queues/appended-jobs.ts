@@ -1,5 +1,5 @@
-import type { Occurrence } from "../../../../src/broker/formats/job-index.js";
-import type { ScheduleInfo } from "../../../../src/cluster/queue-info.js";
+import type { Occurrence } from "../../../../src/core/broker/formats/job-index.js";
+import type { ScheduleInfo } from "../../../../src/core/cluster/queue-info.js";
 import type { Problem } from "../violation.js";
 import { isInFuture, type JobRecord, type TrueTime } from "./job-record.js";
 

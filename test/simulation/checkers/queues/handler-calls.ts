@@ -1,6 +1,6 @@
-import { termOfLease } from "../../../../src/broker/queues/state/lease-id.js";
-import type { SettleStep } from "../../../../src/broker/queues/state/queue-steps.js";
 import type { JobVerdict } from "../../../../src/client/index.js";
+import { termOfLease } from "../../../../src/core/broker/queues/state/lease-id.js";
+import type { SettleStep } from "../../../../src/core/broker/queues/state/queue-steps.js";
 import type { Problem } from "../violation.js";
 import type { LedgerJob } from "./job-ledger.js";
 import { isInFuture, type TrueTime } from "./job-record.js";

@@ -1,8 +1,8 @@
 import { unreachable } from "../../../../src/base/assert.js";
-import { type Finish, noTotals } from "../../../../src/broker/queues/state/group-state.js";
-import { termOfLease } from "../../../../src/broker/queues/state/lease-id.js";
-import type { DeadReason, Ending, GrantStep, GroupStep, SettleStep } from "../../../../src/broker/queues/state/queue-steps.js";
-import type { TenantStep } from "../../../../src/broker/queues/tenants/tenant-state.js";
+import { type Finish, noTotals } from "../../../../src/core/broker/queues/state/group-state.js";
+import { termOfLease } from "../../../../src/core/broker/queues/state/lease-id.js";
+import type { DeadReason, Ending, GrantStep, GroupStep, SettleStep } from "../../../../src/core/broker/queues/state/queue-steps.js";
+import type { TenantStep } from "../../../../src/core/broker/queues/tenants/tenant-state.js";
 import type { JobRecord } from "./job-record.js";
 
 /** A committed lease of one job. */
@@ -47,7 +47,7 @@ export type LedgerStep = Exclude<GroupStep, TenantStep> | { readonly kind: "purg
 export type ChangeListener = (job: LedgerJob, step: LedgerStep) => void;
 
 /**
- * What the committed steps have made of each job of one group and partition. It implements `src/broker/queues/state/group-steps.ts` a second time, with one
+ * What the committed steps have made of each job of one group and partition. It implements `src/core/broker/queues/state/group-steps.ts` a second time, with one
  * object for each job, and forgets nothing.
  */
 export class JobLedger {

@@ -2,7 +2,7 @@
 
 import { unreachable } from "../../../../src/base/assert.js";
 import type { QueueSettings } from "../../../../src/base/queues/queue-settings.js";
-import type { GrantStep, SettleStep } from "../../../../src/broker/queues/state/queue-steps.js";
+import type { GrantStep, SettleStep } from "../../../../src/core/broker/queues/state/queue-steps.js";
 import type { Problem } from "../violation.js";
 import type { LedgerJob, LedgerStep } from "./job-ledger.js";
 import { isInFuture, type JobRecord, type TrueTime } from "./job-record.js";

@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
-import { firstPosition } from "../../../../src/broker/formats/first-position.js";
-import type { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
-import { type TriedJob, UNTRIED } from "../../../../src/broker/queues/state/tried-jobs.js";
+import { firstPosition } from "../../../../src/core/broker/formats/first-position.js";
+import type { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
+import { type TriedJob, UNTRIED } from "../../../../src/core/broker/queues/state/tried-jobs.js";
 import type { Problem } from "../violation.js";
 
 const FIELDS = Object.keys(UNTRIED) as (keyof TriedJob)[];

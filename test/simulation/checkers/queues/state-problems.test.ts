@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GroupState } from "../../../../src/broker/queues/state/group-state.js";
-import { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
-import { UNTRIED } from "../../../../src/broker/queues/state/tried-jobs.js";
+import { GroupState } from "../../../../src/core/broker/queues/state/group-state.js";
+import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
+import { UNTRIED } from "../../../../src/core/broker/queues/state/tried-jobs.js";
 import { SameQueueState } from "./same-queue-state.js";
 import { retentionProblem, stateProblem } from "./state-problems.js";
 import { grant, settle, TestGroup } from "./test-group.js";

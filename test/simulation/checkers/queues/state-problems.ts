@@ -1,6 +1,6 @@
 /** Compares the replicated state of queue groups with the ledger. */
 
-import type { GroupState } from "../../../../src/broker/queues/state/group-state.js";
+import type { GroupState } from "../../../../src/core/broker/queues/state/group-state.js";
 import type { Problem } from "../violation.js";
 import type { JobLedger, LedgerJob } from "./job-ledger.js";
 

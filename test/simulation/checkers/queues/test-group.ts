@@ -1,5 +1,5 @@
 import { defaultQueueSettings, type QueueSettings } from "../../../../src/base/queues/queue-settings.js";
-import type { GrantStep, SettleStep } from "../../../../src/broker/queues/state/queue-steps.js";
+import type { GrantStep, SettleStep } from "../../../../src/core/broker/queues/state/queue-steps.js";
 import { ObservedGroup } from "../../run/queues/observed-group.js";
 import type { Problem } from "../violation.js";
 import type { HandlerCall } from "./handler-calls.js";

@@ -1,11 +1,11 @@
 import { endOffsetOf, type Frame } from "../../../../src/base/records/frame.js";
 import { decodeFrames } from "../../../../src/base/records/frame-codec.js";
-import type { PartitionState } from "../../../../src/broker/partition/partition-state.js";
-import type { Manifest } from "../../../../src/broker/tiers/objects/manifest.js";
-import { compareWrites, copiesOf, keyOf, manifestFolder, type ObjectName, parseName } from "../../../../src/broker/tiers/objects/object-names.js";
-import type { StoredPart } from "../../../../src/broker/tiers/state/stored-part.js";
-import { TierState } from "../../../../src/broker/tiers/state/tier-state.js";
-import { tierLimits } from "../../../../src/broker/tiers/tiers-port.js";
+import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
+import type { Manifest } from "../../../../src/core/broker/tiers/objects/manifest.js";
+import { compareWrites, copiesOf, keyOf, manifestFolder, type ObjectName, parseName } from "../../../../src/core/broker/tiers/objects/object-names.js";
+import type { StoredPart } from "../../../../src/core/broker/tiers/state/stored-part.js";
+import { TierState } from "../../../../src/core/broker/tiers/state/tier-state.js";
+import { tierLimits } from "../../../../src/core/broker/tiers/tiers-port.js";
 import type { Problem } from "../violation.js";
 
 const describe = ({ index, term, kind, baseOffset, batch }: Frame): string =>

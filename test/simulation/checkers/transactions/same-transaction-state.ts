@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
-import type { PartitionState } from "../../../../src/broker/partition/partition-state.js";
-import { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
-import { OpenTransactions } from "../../../../src/broker/transactions/participant/open-transactions.js";
+import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
+import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
+import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.js";
 import type { Problem } from "../violation.js";
 
 /** Compares the state of each replica of a partition with that of the first replica that has applied the same entry. */

@@ -1,6 +1,6 @@
-import type { MessageProperties } from "../../../../src/base/amqp/message.js";
-import { tableOfJson } from "../../../../src/base/amqp/table-json.js";
-import { REPLY_TO } from "../../../../src/routing/amqp/temporary/temporary-port.js";
+import type { MessageProperties } from "../../../../src/protocols/amqp/model/message.js";
+import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
+import { REPLY_TO } from "../../../../src/protocols/amqp/service/temporary/temporary-port.js";
 import { DEAD, type Publish, type Transaction } from "../../checkers/amqp/amqp-history.js";
 import { get } from "./amqp-consumers.js";
 import { DEAD_EXCHANGE, EXCHANGE, FANOUT, FANOUT_KEY, KEYS, type PublisherPlan, TRANSACTION_KEYS, WORK } from "./amqp-plan.js";

@@ -1,7 +1,7 @@
-import { fieldOf } from "../../../../src/base/amqp/field-table.js";
-import { jsonOfField } from "../../../../src/base/amqp/table-json.js";
-import { FrameType } from "../../../../src/protocols/amqp/codec/frames.js";
-import type { MethodKind } from "../../../../src/protocols/amqp/codec/methods.js";
+import { FrameType } from "../../../../src/protocols/amqp/listener/codec/frames.js";
+import type { MethodKind } from "../../../../src/protocols/amqp/listener/codec/methods.js";
+import { fieldOf } from "../../../../src/protocols/amqp/model/field-table.js";
+import { jsonOfField } from "../../../../src/protocols/amqp/model/table-json.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import { Closed, type Fields, frameOf, RawClient, type Received } from "../../../support/amqp/raw-client.js";
 import type { AmqpHistory, Delivery } from "../../checkers/amqp/amqp-history.js";

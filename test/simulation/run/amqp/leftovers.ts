@@ -1,6 +1,6 @@
-import type { QueueCounts } from "../../../../src/routing/amqp/amqp-queue.js";
-import type { AmqpRouting } from "../../../../src/routing/amqp/amqp-routing.js";
-import { ownSessionCall } from "../../../../src/routing/streams/own-session-call.js";
+import type { QueueCounts } from "../../../../src/protocols/amqp/service/amqp-queue.js";
+import type { AmqpRouting } from "../../../../src/protocols/amqp/service/amqp-routing.js";
+import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import type { SimBroker } from "../sim-broker.js";
 

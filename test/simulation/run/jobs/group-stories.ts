@@ -1,8 +1,8 @@
-import type { GroupObserver } from "../../../../src/broker/queues/state/group-observer.js";
-import type { Finish, GroupState } from "../../../../src/broker/queues/state/group-state.js";
-import type { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
-import type { QueueStep } from "../../../../src/broker/queues/state/queue-steps.js";
-import type { AbortedOffsets } from "../../../../src/broker/transactions/participant/aborted-offsets.js";
+import type { GroupObserver } from "../../../../src/core/broker/queues/state/group-observer.js";
+import type { Finish, GroupState } from "../../../../src/core/broker/queues/state/group-state.js";
+import type { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
+import type { QueueStep } from "../../../../src/core/broker/queues/state/queue-steps.js";
+import type { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.js";
 import type { JobPromises } from "../../checkers/jobs/job-promises.js";
 import { isUnfinished, type JobStory, nameOf } from "../../checkers/jobs/job-story.js";
 import type { TenantLimits } from "../../checkers/jobs/tenant-limits.js";

@@ -1,7 +1,8 @@
 /** Looks into the MQTT state of the running brokers. */
-import { RetainedState } from "../../../../src/broker/mqtt/retained/retained-state.js";
-import { CoordinatorState } from "../../../../src/broker/mqtt/sessions/coordinator-state.js";
-import { findState } from "../../../../src/broker/partition/partition-state.js";
+
+import { findState } from "../../../../src/core/broker/partition/partition-state.js";
+import { RetainedState } from "../../../../src/protocols/mqtt/state/retained/retained-state.js";
+import { CoordinatorState } from "../../../../src/protocols/mqtt/state/sessions/coordinator-state.js";
 import type { SimBroker } from "../sim-broker.js";
 
 export const mqttStateOf = (replica: Parameters<typeof findState>[0]) => findState(replica, CoordinatorState) ?? findState(replica, RetainedState);

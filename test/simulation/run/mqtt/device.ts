@@ -1,7 +1,7 @@
 import type { Duplex } from "node:stream";
 import type { IPublishPacket, Packet } from "mqtt-packet";
-import type { Qos } from "../../../../src/base/mqtt/message.js";
 import type { Timer } from "../../../../src/base/ports.js";
+import type { Qos } from "../../../../src/protocols/mqtt/model/message.js";
 import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
 import { connectPacket, type PacketOf, publishPacket, RawClient } from "../../../support/mqtt/raw-client.js";
 import { Inbox } from "../../checkers/mqtt/inbox.js";

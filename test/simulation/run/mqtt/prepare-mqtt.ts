@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { countdown, ownCall } from "../../../../src/base/call-context.js";
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
 import { MQTT_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
-import type { MappingsChange } from "../../../../src/cluster/mqtt-info.js";
-import { setMappings } from "../../../../src/routing/mqtt/mappings/change-mappings.js";
+import { setMappings } from "../../../../src/protocols/mqtt/service/mappings/change-mappings.js";
+import type { MappingsChange } from "../../../../src/protocols/mqtt/state/mappings/mqtt-info.js";
 import type { SimBroker } from "../sim-broker.js";
 
 /** Sets a mapping, and creates the coordinators. Fewer than the usual number save much of the time of a run. @throws QuireError */

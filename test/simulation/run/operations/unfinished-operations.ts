@@ -1,6 +1,6 @@
 import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
-import { MetadataMachine } from "../../../../src/cluster/metadata/metadata-machine.js";
-import type { MetadataSections } from "../../../../src/cluster/metadata/metadata-sections.js";
+import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
+import type { MetadataSections } from "../../../../src/core/cluster/metadata/metadata-sections.js";
 import type { SimBroker } from "../sim-broker.js";
 
 /** Returns the newest metadata that a running broker has applied. */

@@ -1,5 +1,5 @@
 import { isStrict } from "../../../../src/base/queues/queue-settings.js";
-import type { QueueGroupInfo } from "../../../../src/cluster/queue-info.js";
+import type { QueueGroupInfo } from "../../../../src/core/cluster/queue-info.js";
 import { HandlerCalls } from "../../checkers/queues/handler-calls.js";
 import { JobLedger } from "../../checkers/queues/job-ledger.js";
 import { changeProblem, type RuleContext } from "../../checkers/queues/job-rules.js";

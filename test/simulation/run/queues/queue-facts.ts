@@ -1,4 +1,4 @@
-import type { QueueGroupInfo, ScheduleInfo } from "../../../../src/cluster/queue-info.js";
+import type { QueueGroupInfo, ScheduleInfo } from "../../../../src/core/cluster/queue-info.js";
 import type { SentJob } from "../../checkers/queues/appended-jobs.js";
 import type { GroupLimits } from "../../checkers/queues/group-limits.js";
 import type { TrueTime } from "../../checkers/queues/job-record.js";

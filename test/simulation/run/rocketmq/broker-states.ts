@@ -1,7 +1,8 @@
 /** Looks into the queue groups and half messages of the running brokers. */
-import { HalfState } from "../../../../src/broker/half-messages/half-state.js";
-import { findState } from "../../../../src/broker/partition/partition-state.js";
-import { QueueState } from "../../../../src/broker/queues/state/queue-state.js";
+
+import { findState } from "../../../../src/core/broker/partition/partition-state.js";
+import { QueueState } from "../../../../src/core/broker/queues/state/queue-state.js";
+import { HalfState } from "../../../../src/protocols/rocketmq/state/half-state.js";
 import type { SimBroker } from "../sim-broker.js";
 import type { StateOf } from "../state-comparer.js";
 import { type RocketmqPlan, TOPIC } from "./rocketmq-plan.js";

@@ -1,5 +1,5 @@
 import { Metadata } from "@grpc/grpc-js";
-import { Code, type Init, type Message, messagingService, type Proto, type Status } from "../../../../src/protocols/rocketmq/messages.js";
+import { Code, type Init, type Message, messagingService, type Proto, type Status } from "../../../../src/protocols/rocketmq/listener/messages.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
 import { callUnary, openBidi, openServerStream } from "../../../../src/wire/call.js";

@@ -1,7 +1,7 @@
 import { DEAD_LETTER_HEADER } from "../../../../src/base/queues/dead-letter-headers.js";
 import { bytes, type ReceivedRecord } from "../../../../src/client/index.js";
-import { RocketmqHeader } from "../../../../src/protocols/rocketmq/headers.js";
-import { deadLetterTopicOf, groupOf } from "../../../../src/protocols/rocketmq/names.js";
+import { RocketmqHeader } from "../../../../src/protocols/rocketmq/listener/headers.js";
+import { deadLetterTopicOf, groupOf } from "../../../../src/protocols/rocketmq/listener/names.js";
 import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
 import type { Complain } from "../../checkers/mqtt/message-ledger.js";
 import { RocketmqLedger } from "../../checkers/rocketmq/rocketmq-ledger.js";

@@ -1,5 +1,5 @@
-import { consumeLimits } from "../../../../src/protocols/rocketmq/consume/consume-limits.js";
-import { ClientType, Code, type Message, messagingService, protoTimeOf, type Status } from "../../../../src/protocols/rocketmq/messages.js";
+import { consumeLimits } from "../../../../src/protocols/rocketmq/listener/consume/consume-limits.js";
+import { ClientType, Code, type Message, messagingService, protoTimeOf, type Status } from "../../../../src/protocols/rocketmq/listener/messages.js";
 import type { Answer, Delivery } from "../../checkers/rocketmq/rocketmq-history.js";
 import { RETRY_MS, type RocketmqLife } from "./rocketmq-life.js";
 import { type RocketmqGroup, TOPIC } from "./rocketmq-plan.js";

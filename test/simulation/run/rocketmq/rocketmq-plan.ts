@@ -1,4 +1,4 @@
-import { type FilterExpression, FilterType } from "../../../../src/protocols/rocketmq/messages.js";
+import { type FilterExpression, FilterType } from "../../../../src/protocols/rocketmq/listener/messages.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { GroupRules } from "../../checkers/rocketmq/rocketmq-history.js";
 import { isTimeCertain, type Plan, type TopicPlan } from "../plan.js";

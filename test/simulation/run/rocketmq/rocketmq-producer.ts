@@ -10,7 +10,7 @@ import {
   protoTimeOf,
   TransactionResolution,
   TransactionSource,
-} from "../../../../src/protocols/rocketmq/messages.js";
+} from "../../../../src/protocols/rocketmq/listener/messages.js";
 import { EPOCH_MS } from "../../../../src/testing/kernel/machine.js";
 import type { Sent } from "../../checkers/rocketmq/rocketmq-history.js";
 import { RETRY_MS, type RocketmqLife } from "./rocketmq-life.js";

@@ -1,5 +1,5 @@
 import { QuireError } from "../../../../src/base/errors.js";
-import type { TierStore } from "../../../../src/broker/tiers/tiers-port.js";
+import type { TierStore } from "../../../../src/core/broker/tiers/tiers-port.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
 import type { World } from "../../kernel/world.js";

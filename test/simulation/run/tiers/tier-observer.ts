@@ -1,11 +1,11 @@
 import { crc32 } from "node:zlib";
 import type { ReplicaSetId } from "../../../../src/base/ids.js";
-import type { PartitionState } from "../../../../src/broker/partition/partition-state.js";
-import { partitionFolder } from "../../../../src/broker/tiers/objects/object-names.js";
-import { DISPUTED } from "../../../../src/broker/tiers/owner/claims.js";
-import type { MetadataMachine } from "../../../../src/cluster/metadata/metadata-machine.js";
-import type { TopicInfo } from "../../../../src/cluster/view.js";
-import type { Replica } from "../../../../src/replica/replica-ports.js";
+import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
+import { partitionFolder } from "../../../../src/core/broker/tiers/objects/object-names.js";
+import { DISPUTED } from "../../../../src/core/broker/tiers/owner/claims.js";
+import type { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
+import type { TopicInfo } from "../../../../src/core/cluster/view.js";
+import type { Replica } from "../../../../src/core/replica/replica-ports.js";
 import { StoredPartition } from "../../checkers/tiers/stored-partition.js";
 import { type Problem, Violation } from "../../checkers/violation.js";
 import type { World } from "../../kernel/world.js";

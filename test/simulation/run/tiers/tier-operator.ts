@@ -1,5 +1,5 @@
-import { DEFAULT_MQTT_TOPIC } from "../../../../src/base/mqtt/mapping.js";
 import { QuireError } from "../../../../src/client/index.js";
+import { DEFAULT_MQTT_TOPIC } from "../../../../src/protocols/mqtt/model/mapping.js";
 import type { ClusterSimulation } from "../cluster-simulation.js";
 import { MAPPED } from "../mqtt/mqtt-plan.js";
 import type { Plan } from "../plan.js";

@@ -1,5 +1,5 @@
 import { KIB, MIB } from "../../../../src/base/limits.js";
-import type { tierLimits } from "../../../../src/broker/tiers/tiers-port.js";
+import type { tierLimits } from "../../../../src/core/broker/tiers/tiers-port.js";
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
 import type { Plan } from "../plan.js";
 

@@ -1,7 +1,7 @@
 import type { ReplicaSetId } from "../../../../src/base/ids.js";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
-import type { PartitionState } from "../../../../src/broker/partition/partition-state.js";
-import type { Proposal } from "../../../../src/replica/replica-ports.js";
+import type { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
+import type { Proposal } from "../../../../src/core/replica/replica-ports.js";
 import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
 import { checkTransactions } from "../../checkers/transactions/check-transactions.js";
 import type { GroupProgress } from "../../checkers/transactions/transaction-history.js";

@@ -1,0 +1,97 @@
+import { type CallContext, maySee } from "../base/call-context.js";
+import { limits } from "../base/limits.js";
+import { isInternalTopic } from "../base/topics/coordinator-topic.js";
+import type { TopicInfo } from "../core/cluster/view.js";
+import { raiseClusterFeatureLevel } from "../server/routing/feature-level.js";
+import { confirmTopic } from "../server/routing/newest-topic.js";
+import * as routing from "../server/routing/topics.js";
+import type {
+  CreateTopicRequest,
+  CreateTopicResponse,
+  DeleteTopicRequest,
+  GetTopicRequest,
+  GetTopicResponse,
+  ListTopicsRequest,
+  ListTopicsResponse,
+  RaiseFeatureLevelResponse,
+  TopicMessage,
+  TransferLeaderRequest,
+  TrimRecordsRequest,
+  TrimRecordsResponse,
+  UpdateTopicRequest,
+  UpdateTopicResponse,
+} from "../wire/messages/admin-messages.js";
+import type { Empty, Init } from "../wire/messages/messages.js";
+import { parseCreateTopic, parseUpdateTopic } from "./admin-requests.js";
+import { partitionStates } from "./describe-cluster.js";
+import type { Edge } from "./edge.js";
+import { listedAtOnce } from "./metadata-pages.js";
+import { decodePageToken, encodePageToken } from "./page-token.js";
+import { topicMessage } from "./topic-messages.js";
+import { integerOr, nodeIdField, offsetField, partitionNumber, refuseField, topicName } from "./validate.js";
+
+const PAGE_SIZE_DEFAULT = 100;
+
+export async function createTopic(edge: Edge, request: CreateTopicRequest, context: CallContext): Promise<Init<CreateTopicResponse>> {
+  return { topic: topicMessage(await routing.createTopic(edge, parseCreateTopic(request), context)) };
+}
+
+function described({ view }: Edge, topic: TopicInfo): Init<TopicMessage> {
+  const owner = view.amqp.queuesOfTopic(topic.name).find(({ ownsTopic }) => ownsTopic);
+  return { ...topicMessage(routing.describeTopic(view, topic)), ...(owner && { amqpQueue: { vhost: owner.vhost, name: owner.name } }) };
+}
+
+export async function getTopic(edge: Edge, request: GetTopicRequest, context: CallContext): Promise<Init<GetTopicResponse>> {
+  const name = topicName(request.name, "name");
+  // A partition can have records before this broker knows it.
+  if (request.confirmed) await confirmTopic(edge, name, context);
+  await edge.topicLookup.catchUp([name], context);
+  const topic = await routing.findTopic(edge, name, context);
+  const message = described(edge, topic);
+  if (!request.replicaStates) return { topic: message };
+  return { topic: { ...message, partitionStates: partitionStates(edge.view, topic, await edge.completeness.ofTopic(topic)) } };
+}
+
+export async function listTopics(edge: Edge, request: ListTopicsRequest, context: CallContext): Promise<Init<ListTopicsResponse>> {
+  const pageSize = integerOr(request.pageSize, "page_size", 1, limits.pageSize, PAGE_SIZE_DEFAULT);
+  const prefix = request.namePrefix;
+  if (prefix.length > limits.topicNameLength) refuseField("name_prefix", `is ${prefix.length} characters long`, `the limit is ${limits.topicNameLength}`);
+  const after = decodePageToken(request.pageToken, prefix)?.after;
+  routing.checkReady(edge.view);
+  const found = edge.view.topics().filter(({ name }) => name.startsWith(prefix) && (after === undefined || name > after) && maySee(context, "topic", name));
+  const selected = found.slice(0, pageSize);
+  const page = selected.slice(0, listedAtOnce(selected));
+  const last = page.at(-1);
+  return {
+    // With the configurations of Kafka clients, a page could exceed the size of a message.
+    topics: page.map((topic) => described(edge, { ...topic, settings: { ...topic.settings, kafkaConfigs: {} } })),
+    nextPageToken: found.length > page.length && last !== undefined ? encodePageToken({ after: last.name, prefix }) : "",
+  };
+}
+
+export async function updateTopic(edge: Edge, request: UpdateTopicRequest, context: CallContext): Promise<Init<UpdateTopicResponse>> {
+  const { name, change } = parseUpdateTopic(request);
+  return { topic: topicMessage(await routing.updateTopic(edge, name, change, context)) };
+}
+
+export async function deleteTopic(edge: Edge, request: DeleteTopicRequest, context: CallContext): Promise<Empty> {
+  await routing.deleteTopic(edge, topicName(request.name, "name"), context);
+  return {};
+}
+
+export async function transferLeader(edge: Edge, request: TransferLeaderRequest, context: CallContext): Promise<Empty> {
+  // Brokers also balance the leaders of the internal topic.
+  const topic = context.forwarded && isInternalTopic(request.topic) ? request.topic : topicName(request.topic, "topic");
+  const at = { topic, partition: partitionNumber(request.partition, "partition") };
+  await routing.transferLeader(edge, at, nodeIdField(request.nodeId, "node_id"), context);
+  return {};
+}
+
+export async function trimRecords(edge: Edge, request: TrimRecordsRequest, context: CallContext): Promise<Init<TrimRecordsResponse>> {
+  const at = { topic: topicName(request.topic, "topic"), partition: partitionNumber(request.partition, "partition") };
+  return { logStartOffset: await routing.trim(edge, at, offsetField(request.beforeOffset, "before_offset"), context) };
+}
+
+export async function raiseFeatureLevel(edge: Edge, _request: Empty, context: CallContext): Promise<RaiseFeatureLevelResponse> {
+  return { featureLevel: await raiseClusterFeatureLevel(edge, context) };
+}

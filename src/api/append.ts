@@ -1,0 +1,100 @@
+import type { CallContext } from "../base/call-context.js";
+import { QuireError } from "../base/errors.js";
+import { limits, queueLimits } from "../base/limits.js";
+import type { AcksName } from "../base/records/record-batch.js";
+import type { OfferedBatch } from "../core/broker/data-plane-port.js";
+import { answerOf } from "../server/listener/grpc/answer-of.js";
+import * as routing from "../server/routing/append.js";
+import { checkRecords, encodeBatches, sizeLimitsFor } from "../server/routing/encode-batch.js";
+import { producerIdRefusal } from "../server/security/producer-id-refusal.js";
+import type { AppendRecord, AppendRequest, AppendResponse } from "../wire/messages/data-messages.js";
+import type { Init } from "../wire/messages/messages.js";
+import { type AnsweredPart, answerByPartition, answerByRecord } from "./append-answer.js";
+import type { Edge } from "./edge.js";
+import { acksField, count, partitionNumber, refuseField, topicName } from "./validate.js";
+
+interface ParsedAppend {
+  readonly topic: string;
+  readonly topicId: string | undefined;
+  readonly acks: AcksName;
+  readonly partition: number | undefined;
+  readonly records: readonly AppendRecord[];
+  /** The producer id is 0 if the producer is not idempotent. */
+  readonly producer: Pick<OfferedBatch, "producerId" | "producerEpoch" | "baseSequence">;
+  readonly isTransactional: boolean;
+}
+
+/** Writes records that the client has not encoded. All records of a partition become one batch. */
+export async function append(edge: Edge, request: AppendRequest, context: CallContext): Promise<Init<AppendResponse>> {
+  const parsed = parseAppend(request, edge.time.now().latestMs);
+  const refusal = producerIdRefusal(context, request.producerId, edge.view);
+  if (refusal !== undefined) throw refusal;
+  const { topic, partition, records } = parsed;
+  const parts =
+    partition === undefined ? await routing.partitionRecords(edge, topic, records, context) : [{ partition, positions: records.map((_, i) => i), records }];
+  const appends = appendsOf(edge, parsed, parts);
+  const { clock, metrics } = edge;
+  const receivedMs = clock.monotonicMs();
+  const answered = await Promise.all(
+    parts.map(async ({ partition, positions }, i): Promise<AnsweredPart> => {
+      const outcome = await routing.append(edge, appends[i] as routing.PartitionAppend, context).catch((thrown: unknown) => answerOf(thrown, edge));
+      if (!(outcome instanceof QuireError)) metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
+      return { partition, positions, outcome };
+    }),
+  );
+  const refusals = answered.flatMap(({ outcome }) => (outcome instanceof QuireError ? outcome : []));
+  const [first] = refusals;
+  // If the appends to all partitions fail for the same reason, the call itself fails.
+  if (first !== undefined && refusals.length === parts.length && refusals.every(({ reason }) => reason === first.reason)) throw first;
+  for (const each of refusals) metrics.refused(each);
+  const answer = (request.byPartition ? answerByPartition : answerByRecord)(answered, records.length);
+  // The records of a transaction have one partition.
+  const outcome = answered[0]?.outcome;
+  return parsed.isTransactional && !(outcome instanceof QuireError) ? { ...answer, participant: outcome?.participant } : answer;
+}
+
+function appendsOf(
+  edge: Edge,
+  { topic, topicId, acks, producer, isTransactional }: ParsedAppend,
+  parts: readonly routing.PartitionRecords[],
+): routing.PartitionAppend[] {
+  const batches = encodeBatches(parts, edge.time.now().latestMs, sizeLimitsFor(edge, topic));
+  return parts.map(({ partition, records }, at) => ({
+    topic,
+    topicId,
+    partition,
+    acks,
+    batch: { ...(batches[at] as OfferedBatch), ...producer },
+    records,
+    isTransactional,
+  }));
+}
+
+/** @throws QuireError INVALID_FIELD, INVALID_NAME */
+function parseAppend(request: AppendRequest, nowMs: number): ParsedAppend {
+  const topic = topicName(request.topic, "topic");
+  count(request.records, "records", 1, limits.batchRecords);
+  if (request.records.length > limits.recordsAnsweredEach && !request.byPartition) {
+    const limit = `the limit is ${limits.recordsAnsweredEach} if the response has a result for each record`;
+    refuseField("records", `has ${request.records.length} items`, `${limit}: set by_partition, or append fewer records at a time`);
+  }
+  if (request.records.some(({ job }) => job !== null)) count(request.records, "records", 1, queueLimits.jobsPerBatch);
+  checkRecords(request.records, "records", nowMs);
+  return {
+    topic,
+    topicId: request.topicId || undefined,
+    acks: acksField(request.acks, "acks"),
+    partition: request.partition === undefined ? undefined : partitionNumber(request.partition, "partition"),
+    records: request.records,
+    producer: parseProducer(request),
+    isTransactional: request.transactional,
+  };
+}
+
+/** Requires a partition if the producer is idempotent. The data plane checks the ranges of the producer's id, epoch and sequence. */
+function parseProducer({ producerId, producerEpoch, baseSequence, partition }: AppendRequest): ParsedAppend["producer"] {
+  if (producerId !== 0 && partition === undefined) {
+    refuseField("partition", "is missing with a producer_id", "set it, because sequences count the records of one partition");
+  }
+  return { producerId, producerEpoch, baseSequence };
+}

@@ -1,0 +1,144 @@
+import { type CallContext, maySee } from "../base/call-context.js";
+import { checkExactCopies } from "../base/check-exact-copies.js";
+import { QuireError } from "../base/errors.js";
+import { OPERATIONS_LEVEL } from "../base/feature-level.js";
+import { backupLimits, limits } from "../base/limits.js";
+import { checkJobFeaturesEnabled, metadataNotRead } from "../base/refusals.js";
+import { decodeDetails } from "../core/broker/backup/details/details-page.js";
+import type { CopyTarget } from "../core/broker/copies/copies-port.js";
+import type { FinishedJobs } from "../core/broker/queues/state/queue-steps.js";
+import * as commits from "../server/routing/transactions/pause-commits.js";
+import type * as messages from "../wire/messages/backup-messages.js";
+import type { Empty, Init } from "../wire/messages/messages.js";
+import type { Edge } from "./edge.js";
+import { parseDeadLetter } from "./parse-dead-letter.js";
+import { count, integer, offsetField, partitionNumber, queueGroupName, refuseField, required, topicName } from "./validate.js";
+
+export async function pauseCommits(edge: Edge, request: messages.PauseCommitsRequest, context: CallContext): Promise<Init<messages.PauseCommitsResponse>> {
+  const pauseMs = integer(request.pauseMs, "pause_ms", 1, backupLimits.pauseMsMax);
+  checkLevel(edge);
+  return { token: await commits.pauseCommits(edge, pauseMs, context) };
+}
+
+export async function resumeCommits(edge: Edge, { token }: messages.ResumeCommitsRequest, context: CallContext): Promise<Init<messages.ResumeCommitsResponse>> {
+  checkLevel(edge);
+  return { undisturbed: (await commits.resumeCommits(edge, context)) === token && token !== "" };
+}
+
+export async function capturePartitions(
+  edge: Edge,
+  request: messages.CapturePartitionsRequest,
+  context: CallContext,
+): Promise<Init<messages.CapturePartitionsResponse>> {
+  count(request.partitions, "partitions", 1, backupLimits.partitionsAtOnce);
+  const wanted = request.partitions.map((each, at) => parsePartition(each, `partitions[${at}]`));
+  checkLevel(edge);
+  const captured = await Promise.all(wanted.map((at) => edge.dataPlane.backup.capture(at, request)));
+  const partitions = captured.map((each) => ({ ...each, groups: each.groups.filter(({ group }) => maySee(context, "group", group)) }));
+  return { partitions, timeMs: Math.ceil(edge.time.now().latestMs) };
+}
+
+export async function captureJobs(edge: Edge, request: messages.CaptureJobsRequest): Promise<Init<messages.CaptureJobsResponse>> {
+  const [group, partition] = parseQueue(request);
+  const from = offsetField(request.offset, "offset");
+  checkLevel(edge);
+  const { finished, deadLetters, next } = await edge.dataPlane.backup.captureJobs(group, partition, from, request);
+  return { finished: finished.map(([first, to]) => ({ from: first, to })), deadLetters, nextOffset: next };
+}
+
+export async function restoreJobs(edge: Edge, request: messages.RestoreJobsRequest): Promise<Empty> {
+  const [group, partition] = parseQueue(request);
+  const jobs = parseJobs(request);
+  checkLevel(edge);
+  await edge.dataPlane.backup.restoreJobs(group, partition, jobs);
+  return {};
+}
+
+export async function indexAttachedJobs(
+  edge: Edge,
+  request: messages.IndexAttachedJobsRequest,
+  context: CallContext,
+): Promise<Init<messages.IndexAttachedJobsResponse>> {
+  const at = parsePartition(required(request.partition, "partition"), "partition");
+  return await edge.dataPlane.backup.indexAttached(at, offsetField(request.offset, "offset"), context.signal);
+}
+
+export async function exportBatches(edge: Edge, request: messages.ExportBatchesRequest, context: CallContext): Promise<Init<messages.ExportBatchesResponse>> {
+  const at = parsePartition(required(request.partition, "partition"), "partition");
+  const offset = offsetField(request.offset, "offset");
+  const endOffset = integer(request.endOffset, "end_offset", offset, Number.MAX_SAFE_INTEGER);
+  checkLevel(edge);
+  return await edge.dataPlane.backup.export(at, { offset, endOffset, carried: request.carried, withHidden: request.withHidden }, context.signal);
+}
+
+export async function exportJobDetails(edge: Edge, request: messages.ExportJobDetailsRequest): Promise<Init<messages.ExportJobDetailsResponse>> {
+  const at = parsePartition(required(request.partition, "partition"), "partition");
+  const read = { groups: parseGroups(request.groups), cursor: request.cursor, endOffset: offsetField(request.endOffset, "end_offset") };
+  checkJobFeaturesEnabled(edge.view, "job details");
+  return await edge.dataPlane.backup.exportDetails(at, read);
+}
+
+export async function importJobDetails(edge: Edge, request: messages.ImportJobDetailsRequest): Promise<Empty> {
+  const at = parsePartition(required(request.partition, "partition"), "partition");
+  const renames = new Map(request.renames.map(({ topic, copy }, i) => [topic, topicName(copy, `renames[${i}].copy`)]));
+  const write = { groups: parseGroups(request.groups), page: decodeDetails(request.details), renames };
+  checkJobFeaturesEnabled(edge.view, "job details");
+  if (write.page.groups.some(({ postponed }) => postponed !== undefined)) checkExactCopies(edge.view, "copies of postponed jobs");
+  await edge.dataPlane.backup.importDetails(at, write);
+  return {};
+}
+
+export async function exportHalfMessages(edge: Edge, request: messages.ExportHalfMessagesRequest): Promise<Init<messages.ExportHalfMessagesResponse>> {
+  const at = parsePartition(required(request.partition, "partition"), "partition");
+  const [capture, position] = [offsetField(request.capture, "capture"), offsetField(request.position, "position")];
+  checkJobFeaturesEnabled(edge.view, "half messages");
+  return await edge.dataPlane.backup.exportHalfMessages(at, capture, position);
+}
+
+export async function restoreHalfMessages(edge: Edge, request: messages.RestoreHalfMessagesRequest): Promise<Empty> {
+  const at = parsePartition(required(request.partition, "partition"), "partition");
+  const write = { page: request.page, number: offsetField(request.number, "number"), untilMs: integer(request.untilMs, "until_ms", 0, limits.timestampMsMax) };
+  checkJobFeaturesEnabled(edge.view, "half messages");
+  await edge.dataPlane.backup.restoreHalfMessages(at, write);
+  return {};
+}
+
+function parseGroups(groups: readonly string[]): string[] {
+  count(groups, "groups", 0, limits.groupsPerPartition);
+  return groups.map((group, at) => queueGroupName(group, `groups[${at}]`));
+}
+
+const parsePartition = ({ topic, topicId, partition }: messages.BackupPartition, field: string): CopyTarget => ({
+  topic: topicName(topic, `${field}.topic`),
+  topicId,
+  partition: partitionNumber(partition, `${field}.partition`),
+});
+
+const parseQueue = ({ queueId, partition }: Pick<messages.CaptureJobsRequest, "queueId" | "partition">): [group: number, partition: number] => [
+  integer(queueId, "queue_id", 1, Number.MAX_SAFE_INTEGER),
+  partitionNumber(partition, "partition"),
+];
+
+function parseJobs(request: messages.RestoreJobsRequest): FinishedJobs {
+  count(request.finished, "finished", 0, backupLimits.rangesAtOnce);
+  count(request.deadLetters, "dead_letters", 0, backupLimits.deadLettersAtOnce);
+  const finished = request.finished.map(({ from, to }, at): [number, number] => [
+    integer(from, `finished[${at}].from`, request.finished[at - 1]?.to ?? 0, Number.MAX_SAFE_INTEGER),
+    integer(to, `finished[${at}].to`, from + 1, Number.MAX_SAFE_INTEGER),
+  ]);
+  const deadLetters = request.deadLetters.map((letter, at) => {
+    const { offset } = letter;
+    const field = `dead_letters[${at}]`;
+    if (!finished.some(([from, to]) => from <= offset && offset < to)) refuseField(`${field}.offset`, `is ${offset}`, "it must be in a range of finished");
+    return parseDeadLetter(letter, field);
+  });
+  return { finished, deadLetters };
+}
+
+/** @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
+function checkLevel({ view: { featureLevel, ready, self } }: Edge): void {
+  if (featureLevel >= OPERATIONS_LEVEL) return;
+  if (!ready) throw metadataNotRead(self);
+  const message = `backups need feature level ${OPERATIONS_LEVEL}, and the cluster has ${featureLevel}; upgrade every broker, and run quire cluster upgrade`;
+  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel } });
+}

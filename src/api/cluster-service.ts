@@ -1,0 +1,69 @@
+import { type CallContext, maySee } from "../base/call-context.js";
+import type { ServerStream } from "../server/listener/grpc/server-stream.js";
+import { checkReady } from "../server/routing/topics.js";
+import type {
+  DescribeClusterResponse,
+  GetMetadataRequest,
+  GetMetadataResponse,
+  WatchMetadataRequest,
+  WatchMetadataResponse,
+} from "../wire/messages/admin-messages.js";
+import type { Empty, Init } from "../wire/messages/messages.js";
+import { describeCluster } from "./describe-cluster.js";
+import type { Edge } from "./edge.js";
+import type { MetadataFeed } from "./metadata-feed.js";
+import { metadata } from "./metadata-messages.js";
+import { allTopics, type Selection, type TopicPage, topicPage } from "./metadata-pages.js";
+import { MetadataWatch } from "./metadata-watch.js";
+import { decodePageToken, encodePageToken } from "./page-token.js";
+import { responseBytesMax } from "./response-size.js";
+import { visibleTopics } from "./security/visible-topics.js";
+import { count, integerOr, refuseField, topicName } from "./validate.js";
+
+const TOPIC_NAMES_MAX = 10_000;
+
+/**
+ * Returns a page of the selected topics. A client that does not ask for pages gets all of these topics, or INVALID_FIELD if they do not fit into one response.
+ */
+export async function getMetadata(edge: Edge, request: GetMetadataRequest, context: CallContext): Promise<Init<GetMetadataResponse>> {
+  const selection = request.topics.length === 0 ? allTopics : parseNames(request.topics);
+  const after = decodePageToken(request.pageToken, "")?.after ?? "";
+  const isPaged = request.pageSize !== 0 || after !== "";
+  const pageSize = integerOr(request.pageSize, "page_size", 1, TOPIC_NAMES_MAX, TOPIC_NAMES_MAX);
+  checkReady(edge.view);
+  // Clients of release 0.1.0 do not support pages. They get one response, which may be as large as a client accepts.
+  const select = (): TopicPage =>
+    topicPage(visibleTopics(edge.view, context), selection, after, isPaged ? { topicsMax: pageSize } : { bytesMax: responseBytesMax });
+  let page = select();
+  // Asks the controller, because a client may name topics that were just created or enlarged. This broker's cluster view may not show them yet.
+  if (selection !== allTopics && (await edge.topicLookup.catchUp([...page.topics.map(({ name }) => name), ...page.missing], context))) page = select();
+  if (page.next !== undefined && !isPaged) {
+    const total = selection?.length ?? visibleTopics(edge.view, context).topics().length;
+    refuseField("topics", `selects ${total} topics, which do not fit into one response`, "request fewer topics, set page_size, or upgrade the Quire client");
+  }
+  return { metadata: metadata(edge.view, page, edge.limits), nextPageToken: page.next === undefined ? "" : encodePageToken({ after: page.next, prefix: "" }) };
+}
+
+export async function getClusterDescription(edge: Edge, _request: Empty, context: CallContext): Promise<Init<DescribeClusterResponse>> {
+  checkReady(edge.view);
+  const description = describeCluster(edge.view, await edge.completeness.ofCluster());
+  const incomplete = description.incomplete?.filter(({ topic }) => !topic || maySee(context, "topic", topic));
+  return { ...description, incomplete };
+}
+
+export function watchMetadata(
+  edge: Edge,
+  feed: MetadataFeed,
+  { topics, namedOnly }: WatchMetadataRequest,
+  stream: ServerStream<Init<WatchMetadataResponse>>,
+): void {
+  checkReady(edge.view);
+  new MetadataWatch(edge, feed, topics.length === 0 && !namedOnly ? allTopics : parseNames(topics), stream);
+}
+
+/** Returns the names sorted and without duplicates. @throws QuireError INVALID_FIELD, INVALID_NAME */
+function parseNames(names: readonly string[]): Selection {
+  count(names, "topics", 0, TOPIC_NAMES_MAX);
+  for (const [i, name] of names.entries()) topicName(name, `topics[${i}]`);
+  return [...new Set(names)].sort();
+}

@@ -1,0 +1,99 @@
+import { type CallContext, maySee } from "../base/call-context.js";
+import { topicSubscription } from "../base/connections/subscription-log.js";
+import { QuireError } from "../base/errors.js";
+import { WHOLE_COPIES_LEVEL } from "../base/feature-level.js";
+import { backupLimits, limits } from "../base/limits.js";
+import { batchEnd, copyLimits, type QueuePosition } from "../base/records/copied-batch.js";
+import { metadataNotRead } from "../base/refusals.js";
+import type { CopyTarget, CopyWrite } from "../core/broker/copies/copies-port.js";
+import * as routing from "../server/routing/copies.js";
+import type { ReadCopyRequest, ReadCopyResponse, WriteCopyRequest, WriteCopyResponse } from "../wire/messages/copy-messages.js";
+import type { Init } from "../wire/messages/messages.js";
+import type { Edge } from "./edge.js";
+import { parseDeadLetter } from "./parse-dead-letter.js";
+import { count, integer, integerOr, offsetField, partitionNumber, queueGroupName, refuseField, topicName } from "./validate.js";
+
+export async function readCopy(edge: Edge, request: ReadCopyRequest, context: CallContext): Promise<Init<ReadCopyResponse>> {
+  const read = {
+    ...parseTarget(request),
+    offset: offsetField(request.offset, "offset"),
+    maxBytes: integer(request.maxBytes, "max_bytes", 0, copyLimits.readBytes),
+    maxWaitMs: integer(request.maxWaitMs, "max_wait_ms", 0, copyLimits.waitMs),
+    withQueuePositions: request.withQueuePositions,
+    withHidden: request.withHidden,
+  };
+  context.subscriptions?.touch(topicSubscription(read.topic));
+  const result = await routing.readCopy(edge, read, context);
+  return { ...result, queuePositions: result.queuePositions.filter(({ group }) => maySee(context, "group", group)) };
+}
+
+export async function writeCopy(edge: Edge, request: WriteCopyRequest, context: CallContext): Promise<Init<WriteCopyResponse>> {
+  const { origins, queuePositions, milestone } = request;
+  count(origins, "origins", 0, copyLimits.origins);
+  for (const [i, origin] of origins.entries()) checkId(origin, `origins[${i}]`, 1);
+  count(queuePositions, "queue_positions", 0, limits.groupsPerPartition);
+  for (const [i, { group, offset, finished }] of queuePositions.entries()) {
+    queueGroupName(group, `queue_positions[${i}].group`);
+    offsetField(offset, `queue_positions[${i}].offset`);
+    if (finished.length % 2 !== 0) refuseField(`queue_positions[${i}].finished`, `has ${finished.length} offsets`, "give two for each range");
+    for (const [at, bound] of finished.entries()) integer(bound, `queue_positions[${i}].finished`, finished[at - 1] ?? offset, copyLimits.offset);
+  }
+  const bounds = queuePositions.flatMap(({ finished }) => finished);
+  count(bounds, "queue_positions.finished", 0, 2 * backupLimits.rangesAtOnce);
+  checkId(milestone, "milestone", 0);
+  const letters = queuePositions.flatMap(({ held, retried, freed }) => [...held, ...retried, ...freed]);
+  count(letters, "queue_positions.held, retried and freed", 0, backupLimits.deadLettersAtOnce);
+  if (bounds.length + letters.length > 0 || milestone !== "" || request.batches.some(({ hidden }) => hidden === true)) checkWholeCopies(edge);
+  const expireBefore = offsetField(request.expireBefore, "expire_before");
+  const write = { ...parseTarget(request), ...parseOffsets(request), origins, queuePositions: queuePositions.map(parseLetters), expireBefore, milestone };
+  return await routing.writeCopy(edge, write, context);
+}
+
+function parseLetters(position: Required<QueuePosition>, i: number): QueuePosition {
+  for (const name of ["retried", "freed"] as const) for (const offset of position[name]) offsetField(offset, `queue_positions[${i}].${name}`);
+  const held = position.held.map((letter, at) => {
+    const field = `queue_positions[${i}].held[${at}]`;
+    if (letter.heldKey === 0) refuseField(`${field}.held_key`, "is 0", "send only dead letters that hold a key");
+    const parsed = parseDeadLetter(letter, field);
+    return { ...parsed, reason: parsed.reason ?? "" };
+  });
+  return { ...position, held };
+}
+
+/** The check comes before the request is forwarded, because an older leader would ignore the fields. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
+function checkWholeCopies({ view: { featureLevel, ready, self } }: Edge): void {
+  if (featureLevel >= WHOLE_COPIES_LEVEL) return;
+  if (!ready) throw metadataNotRead(self);
+  const message = `finished ranges, dead letters, hidden batches and milestones need feature level ${WHOLE_COPIES_LEVEL}, and the cluster has ${featureLevel}; upgrade every broker, and run quire cluster upgrade`;
+  throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: WHOLE_COPIES_LEVEL } });
+}
+
+function parseTarget({ topic, topicId, partition }: CopyTarget): CopyTarget {
+  checkId(topicId, "topic_id", 0);
+  return { topic: topicName(topic, "topic"), topicId, partition: partitionNumber(partition, "partition") };
+}
+
+function checkId({ length }: string, field: string, lengthMin: number): void {
+  if (length < lengthMin || length > copyLimits.originLength)
+    refuseField(field, `has ${length} characters`, `use the id of a topic, of 1 to ${copyLimits.originLength} characters`);
+}
+
+/** Checks that the offsets of a request rise. */
+function parseOffsets(request: WriteCopyRequest): Pick<CopyWrite, "expectedEndOffset" | "batches" | "endOffset" | "logStartOffset"> {
+  const { expectedEndOffset, batches, logStartOffset } = request;
+  if (expectedEndOffset === undefined) {
+    if (batches.length > 0 || request.endOffset !== 0 || logStartOffset !== 0)
+      refuseField("expected_end_offset", "is missing", "set it to write or skip offsets");
+    return { expectedEndOffset, batches, endOffset: 0, logStartOffset };
+  }
+  count(batches, "batches", 0, copyLimits.batchesPerWrite);
+  let next: number = offsetField(expectedEndOffset, "expected_end_offset");
+  for (const [i, batch] of batches.entries()) {
+    const recordCount = integer(batch.recordCount, `batches[${i}].record_count`, 1, limits.batchRecords);
+    integer(batch.baseOffset, `batches[${i}].base_offset`, next, copyLimits.offset - recordCount);
+    next = batchEnd(batch);
+  }
+  const endOffset = integerOr(request.endOffset, "end_offset", next, copyLimits.offset, next);
+  integer(logStartOffset, "log_start_offset", 0, batches[0]?.baseOffset ?? endOffset);
+  return { expectedEndOffset, batches, endOffset, logStartOffset };
+}

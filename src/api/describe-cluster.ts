@@ -1,0 +1,105 @@
+/** Describes the cluster and its topics, with their incomplete replicas. */
+
+import { brokerStateNumber } from "../base/cluster/broker-state.js";
+import { encodeListeners } from "../base/cluster/listener-addresses.js";
+import { conditionNumber } from "../base/cluster/replica-condition.js";
+import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
+import { allTopics } from "../core/cluster/all-topics.js";
+import type { Amount, IncompleteReplica } from "../core/cluster/completeness.js";
+import type { Completeness } from "../core/cluster/completeness-survey.js";
+import { machineOf } from "../core/cluster/failure-domains.js";
+import type { ClusterView, TopicInfo } from "../core/cluster/view.js";
+import type {
+  BrokerDescription,
+  DescribeClusterResponse,
+  IncompleteReplicaMessage,
+  PartitionMessage,
+  ReplicaStateMessage,
+} from "../wire/messages/admin-messages.js";
+import type { Init } from "../wire/messages/messages.js";
+import { partitionMetadata } from "./metadata-messages.js";
+
+/** The maximum number of incomplete replicas that a description lists. The others are only counted. */
+const NAMED_MAX = 100;
+
+export function describeCluster(view: ClusterView, { incomplete, remainingMs }: Completeness): Init<DescribeClusterResponse> {
+  const partitions = allTopics(view).flatMap(({ assignments }) => assignments);
+  const replicas = new Map<NodeId, number>();
+  const leaders = new Map<NodeId, number>();
+  let leaderless = 0;
+  for (const partition of partitions) {
+    for (const { nodeId } of partition.replicas) replicas.set(nodeId, (replicas.get(nodeId) ?? 0) + 1);
+    const leader = view.leader(partition.replicaSetId);
+    if (leader === undefined) leaderless += 1;
+    else leaders.set(leader.nodeId, (leaders.get(leader.nodeId) ?? 0) + 1);
+  }
+  const incompleteOn = new Map<NodeId, IncompleteReplica[]>(view.brokers().map(({ nodeId }) => [nodeId, []]));
+  for (const replica of incomplete) incompleteOn.get(replica.nodeId)?.push(replica);
+  const hasMachines = view.brokers().some(({ machine }) => machine !== undefined);
+  return {
+    clusterId: view.clusterId,
+    controllerNodeId: view.controller ?? 0,
+    brokers: view.brokers().map(
+      ({ nodeId, address, peerAddress, listeners = {}, rack, incarnation, state, ...broker }): Init<BrokerDescription> => ({
+        nodeId,
+        address,
+        peerAddress,
+        ...encodeListeners({ listeners }),
+        // Clients get all addresses in the map, and need not know which of them has a field of its own.
+        listeners,
+        rack,
+        machine: hasMachines ? machineOf({ ...broker, nodeId }) : "",
+        alive: view.isAlive(nodeId),
+        incarnation,
+        state: brokerStateNumber(state ?? "active"),
+        replicas: replicas.get(nodeId) ?? 0,
+        leaders: leaders.get(nodeId) ?? 0,
+        ...missingOf(incompleteOn.get(nodeId) ?? []),
+        remainingMs: remainingMs.get(nodeId),
+        featureLevel: view.featureLevelOf(nodeId) ?? 0,
+      }),
+    ),
+    topics: view.topics().length,
+    partitions: view.topics().reduce((sum, topic) => sum + topic.assignments.length, 0),
+    leaderlessPartitions: leaderless,
+    // Replicas whose condition is unknown do not count, because tools of release 0.1.0 wait until this number is 0. During a rolling upgrade, the condition of
+    // a complete replica is unknown if its own broker or the leader of its partition runs release 0.1.0.
+    underReplicatedPartitions: new Set(incomplete.filter(({ condition }) => condition !== "unknown").map(({ replicaSetId }) => replicaSetId)).size,
+    incompleteReplicas: incomplete.length,
+    incomplete: incomplete.slice(0, NAMED_MAX).map((replica) => named(view, replica)),
+    featureLevel: view.featureLevel,
+    movingPartitions: partitions.filter(({ move }) => move !== undefined).length,
+  };
+}
+
+/** Summarizes the incomplete replicas of one broker. Leaves out the numbers of missing records and bytes if they are unknown for any of these replicas. */
+function missingOf(incomplete: readonly IncompleteReplica[]): Pick<BrokerDescription, "incompleteReplicas" | "missingRecords" | "missingBytes" | "conditions"> {
+  const amounts = incomplete.flatMap(({ missing }) => missing ?? []);
+  const sum = (part: keyof Amount): number => amounts.reduce((total, amount) => total + amount[part], 0);
+  const isKnown = amounts.length === incomplete.length;
+  const conditions = [...new Set(incomplete.map(({ condition }) => conditionNumber(condition)))];
+  return { incompleteReplicas: incomplete.length, conditions, ...(isKnown && { missingRecords: sum("records"), missingBytes: sum("bytes") }) };
+}
+
+function named(view: ClusterView, replica: IncompleteReplica): IncompleteReplicaMessage {
+  const found = replica.replicaSetId === METADATA_REPLICA_SET ? undefined : view.partitionOf(replica.replicaSetId);
+  return { topic: found?.topic.name ?? "", partition: found?.partition.partition ?? 0, replica: replicaState(replica) };
+}
+
+/** Returns the partitions of a topic, with the condition of each replica. */
+export function partitionStates(view: ClusterView, { assignments }: TopicInfo, { incomplete }: Completeness): Init<PartitionMessage>[] {
+  const found = new Map(incomplete.map((replica) => [`${replica.replicaSetId}@${replica.nodeId}`, replica]));
+  return assignments.map((partition) => ({
+    ...partitionMetadata(view, partition),
+    targetNodeIds: partition.move?.target ?? [],
+    replicaStates: partition.replicas.map(({ nodeId }) =>
+      replicaState(found.get(`${partition.replicaSetId}@${nodeId}`) ?? { nodeId, condition: "complete", missing: undefined }),
+    ),
+  }));
+}
+
+const replicaState = ({ nodeId, condition, missing }: Omit<IncompleteReplica, "replicaSetId">): ReplicaStateMessage => ({
+  nodeId,
+  condition: conditionNumber(condition),
+  ...(missing !== undefined && { missingRecords: missing.records, missingBytes: missing.bytes }),
+});

@@ -1,0 +1,161 @@
+import { QuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
+import { onAbort } from "../../base/on-abort.js";
+import type { Timer } from "../../base/ports.js";
+import { mayHaveLargeRecords } from "../../base/topics/size-limits.js";
+import type { ServerStream, StreamHandler } from "../../server/listener/grpc/server-stream.js";
+import type { FetchedBatch } from "../../server/routing/fetch.js";
+import type { FollowedBatches } from "../../server/routing/streams/follow/feed-reader.js";
+import { followTopic } from "../../server/routing/streams/follow.js";
+import type { FollowRequest, FollowResponse } from "../../wire/messages/data-messages.js";
+import type { Init } from "../../wire/messages/messages.js";
+import type { Edge } from "../edge.js";
+import type { SubscribeMemory } from "../subscribe-stream.js";
+import type { DecodedBatches } from "./decoded-batches.js";
+import { AT_START, parseFollow, resumes } from "./parse-follow.js";
+
+/** The maximum time that the first message waits for the starts of all partitions. The others are then read without those that have no leader. */
+const START_WAIT_MS = 2_000;
+/** Offsets that advance without records wait this long for a message that can carry them. */
+const OFFSETS_LINGER_MS = 200;
+const MESSAGE_BYTES = 128;
+const OFFSET_BYTES = 16;
+
+export interface FollowShared {
+  readonly edge: Edge;
+  /** Follow and Subscribe streams divide one budget. */
+  readonly memory: SubscribeMemory;
+  readonly decoded: DecodedBatches;
+}
+
+/** A Follow stream. It takes the next batches only while the client reads, and each message states the offsets that its records lead up to. */
+export class FollowStream implements StreamHandler {
+  readonly #shared: FollowShared;
+  readonly #stream: ServerStream<Init<FollowResponse>>;
+  readonly #topic: string;
+  #topicId = "";
+  /** The content of the next message. */
+  #records: Buffer[] = [];
+  #recordBytes = 0;
+  #offsets = new Map<number, number>();
+  #linger: Timer | undefined;
+  #wake = (): void => {};
+
+  constructor(shared: FollowShared, request: FollowRequest, stream: ServerStream<Init<FollowResponse>>) {
+    this.#shared = shared;
+    this.#stream = stream;
+    this.#topic = request.topic;
+    shared.memory.streams.add(stream);
+    stream.serve(this, limits.sharedMessageBytes);
+    this.#run(request).catch((thrown: unknown) => {
+      // The records before an unreadable one are delivered.
+      if (this.#offsets.size > 0) this.#flush();
+      stream.fail(thrown);
+    });
+  }
+
+  writable(): void {
+    this.#wake();
+  }
+
+  closed(): void {
+    this.#shared.memory.streams.delete(this.#stream);
+    this.#linger?.cancel();
+    this.#wake();
+  }
+
+  async #run(request: FollowRequest): Promise<void> {
+    const { edge, memory } = this.#shared;
+    const reader = await followTopic(edge, parseFollow(request, edge.view.featureLevel), this.#stream.session);
+    this.#topicId = reader.topicId;
+    for (const [partition, start] of await reader.starts(START_WAIT_MS)) {
+      const offset = start ?? request.offsets[partition] ?? (resumes(request) ? undefined : AT_START);
+      if (offset !== undefined) this.#offsets.set(partition, offset);
+    }
+    const told = this.#offsets;
+    this.#flush();
+    onAbort(reader.signal, () => this.#stream.fail(reader.signal.reason));
+    if (!this.#stream.hasEnded) this.#stream.onSilence(edge.limits.streamHeartbeatMs / 2, () => this.#flush());
+    for (;;) {
+      if (!this.#hasRoom()) await this.#untilRoom();
+      const read = await reader.next(memory.shareBytes);
+      if (told.get(read.partition) !== read.nextOffset) await this.#send(read);
+    }
+  }
+
+  async #send({ partition, fromOffset, batches, nextOffset }: FollowedBatches): Promise<void> {
+    for (const batch of batches) {
+      for (let at = Math.max(0, fromOffset - batch.baseOffset); ; await this.#untilRoom()) {
+        at = await this.#add(partition, batch, at);
+        if (at === batch.recordCount) break;
+        this.#flush();
+      }
+    }
+    this.#offsets.set(partition, nextOffset);
+    if (this.#records.length > 0) this.#flush();
+    else this.#linger ??= this.#shared.edge.clock.after(OFFSETS_LINGER_MS, () => this.#flushOffsets());
+  }
+
+  /** Adds the records of a batch from index `first` on to the next message, as far as they fit. Returns the index of the first one that is left. */
+  async #add(partition: number, batch: FetchedBatch, first: number): Promise<number> {
+    const { baseOffset, recordCount } = batch;
+    const records = await this.#shared.decoded.recordsOf({ topicId: this.#topicId, partition }, batch);
+    if (records instanceof QuireError) throw unreadable(records, partition, baseOffset, baseOffset + recordCount);
+    const { bytes, ends } = records;
+    const start = ends[first - 1] ?? 0;
+    const roomBytes = this.#shared.memory.shareBytes - this.#recordBytes;
+    const bytesMax = mayHaveLargeRecords(this.#shared.edge.view.topic(this.#topic)?.settings) ? limits.largeBatchBytes : limits.responseBytes;
+    let [next, end] = [first, start];
+    for (; next < recordCount; next++) {
+      const recordEnd = ends[next] as number;
+      const isOnly = next === first && this.#records.length === 0;
+      const isTooLarge = recordEnd === end || recordEnd - end > bytesMax;
+      if (isTooLarge && isOnly) throw unreadable(tooLarge(bytesMax), partition, baseOffset + next, baseOffset + next + 1);
+      if (isTooLarge || (recordEnd - start > roomBytes && !isOnly)) break;
+      end = recordEnd;
+    }
+    if (next === first) return first;
+    const slice = bytes.subarray(start, end);
+    // A slice would keep the whole batch in memory while it waits for a slow client.
+    this.#records.push(bytes.length - slice.length > limits.responseBytes ? Buffer.from(slice) : slice);
+    this.#recordBytes += slice.length;
+    this.#offsets.set(partition, baseOffset + next);
+    return next;
+  }
+
+  #flushOffsets(): void {
+    this.#linger = undefined;
+    if (this.#stream.writable) this.#flush();
+  }
+
+  #flush(): void {
+    const message = { encodedRecords: this.#records, offsets: Object.fromEntries(this.#offsets), topicId: this.#topicId };
+    const bytes = MESSAGE_BYTES + this.#recordBytes + this.#offsets.size * OFFSET_BYTES;
+    [this.#records, this.#recordBytes, this.#offsets] = [[], 0, new Map()];
+    this.#linger?.cancel();
+    this.#linger = undefined;
+    this.#stream.write(message, bytes);
+  }
+
+  #hasRoom(): boolean {
+    return this.#stream.writable && this.#stream.waitingBytes < this.#shared.memory.shareBytes;
+  }
+
+  async #untilRoom(): Promise<void> {
+    while (!this.#hasRoom()) {
+      this.#stream.context.signal.throwIfAborted();
+      await new Promise<void>((resolve) => (this.#wake = resolve));
+    }
+  }
+}
+
+const tooLarge = (limit: number): QuireError =>
+  new QuireError("RECORD_TOO_LARGE", `the record is above the limit of ${limit} bytes, and only Subscribe and Fetch can send it`, {
+    details: { limit },
+  });
+
+const unreadable = (cause: QuireError, partition: number, offset: number, nextOffset: number): QuireError =>
+  new QuireError(cause.reason, `partition ${partition} cannot be read at offset ${offset}: ${cause.message}; to skip it, continue at offset ${nextOffset}`, {
+    details: { ...cause.details, partition, offset, nextOffset },
+    cause,
+  });

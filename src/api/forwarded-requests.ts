@@ -1,0 +1,57 @@
+import { PEER_FORWARDING_LEVEL } from "../base/feature-level.js";
+import type { Clock } from "../base/ports.js";
+import type { ClusterView } from "../core/cluster/view.js";
+import type { CallStep } from "../server/listener/grpc/active-call.js";
+import { shuttingDown } from "../server/listener/grpc/call-pipeline.js";
+import { forwardedCaller, isForwarded, isTunnelled } from "../wire/forwarding.js";
+
+/**
+ * Marks a call to the server for brokers as forwarded, and takes the original caller from its headers. A stream from a `Tunnel` does not
+ * count as forwarded, because the first broker has not checked its messages.
+ */
+export const acceptForwarded: CallStep = (call) => {
+  call.context = { ...call.context, forwarded: !isTunnelled(call.headers), caller: forwardedCaller(call.headers) ?? call.context.caller };
+};
+
+/**
+ * Marks the calls that another broker has forwarded to the public server. Only brokers of release 0.1.0 forward requests to this server, with a header that
+ * every client can send. The header is therefore ignored from feature level 2 on, when no such broker is left in the cluster.
+ */
+export const acceptForwardedFromOldBrokers =
+  (view: Pick<ClusterView, "featureLevel">): CallStep =>
+  (call) => {
+    if (call.isStream || view.featureLevel >= PEER_FORWARDING_LEVEL || !isForwarded(call.headers)) return;
+    call.context = { ...call.context, forwarded: true };
+  };
+
+/**
+ * Waits for the forwarded requests in progress before this broker stops. The server for brokers cannot wait for them, because it stops after the components
+ * that answer them.
+ */
+export class ForwardedRequestDrain {
+  #calls = 0;
+  #isClosed = false;
+  #whenEmpty: () => void = () => {};
+
+  readonly step: CallStep = (call) => {
+    if (this.#isClosed) throw shuttingDown();
+    this.#calls += 1;
+    call.onEnd(() => {
+      this.#calls -= 1;
+      if (this.#calls === 0) this.#whenEmpty();
+    });
+  };
+
+  /** Refuses new requests. Resolves when those in progress have ended, or after `graceMs`. */
+  async close(clock: Clock, graceMs: number): Promise<void> {
+    this.#isClosed = true;
+    if (this.#calls === 0) return;
+    await new Promise<void>((resolve) => {
+      const timer = clock.after(graceMs, resolve);
+      this.#whenEmpty = () => {
+        timer.cancel();
+        resolve();
+      };
+    });
+  }
+}

@@ -1,0 +1,257 @@
+import type { CallContext } from "../base/call-context.js";
+import type { ConnectionDescription } from "../base/connections/connection-description.js";
+import type { ConnectionQuery, SelectedConnections } from "../base/connections/connection-query.js";
+import { QuireError } from "../base/errors.js";
+import { type NodeId, type Offset, offset } from "../base/ids.js";
+import { ALL_KAFKA_COMPRESSIONS } from "../base/records/kafka-batch.js";
+import { Acks } from "../base/records/record-batch.js";
+import { filterIgnored } from "../base/refusals.js";
+import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../core/broker/copies/copies-port.js";
+import type { FetchRequest } from "../core/broker/data-plane-port.js";
+import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-offsets/group-offsets-port.js";
+import type { AccessChange, AccessCommand } from "../core/cluster/access-info.js";
+import type { BrokerInfo, ProducerInfo, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../core/cluster/view.js";
+import type { PartitionAppend, PlainRecord, WrittenRecords } from "../server/routing/append.js";
+import type { ViewVersions } from "../server/routing/await-brokers.js";
+import type { GroupDescription, GroupPlace, GroupState } from "../server/routing/describe-group.js";
+import type { FetchedRecords } from "../server/routing/fetch.js";
+import type { CommitResult, GroupOffset } from "../server/routing/group-offsets.js";
+import type { GroupSelection } from "../server/routing/list-groups.js";
+import type { ListedOffset, OffsetQuery } from "../server/routing/list-offsets.js";
+import type { ControllerRequest } from "../server/routing/operations/controller-request.js";
+import type { PeerRequest } from "../server/routing/queues/peer-requests.js";
+import type { RemoteBroker } from "../server/routing/remote-broker.js";
+import type { TopicDescription } from "../server/routing/topics.js";
+import type { TransactionPeerRequest } from "../server/routing/transactions/peer-requests.js";
+import { connectionFrom } from "../wire/messages/connection-messages.js";
+import type { AppendRecord, AppendResponse } from "../wire/messages/data-messages.js";
+import type { Init } from "../wire/messages/messages.js";
+import type { UnaryMethod } from "../wire/method.js";
+import {
+  accessPeerService,
+  adminService,
+  clusterService,
+  connectionService,
+  copyService,
+  fetchService,
+  groupService,
+  operationsPeerService,
+  produceService,
+  queuePeerService,
+  transactionPeerService,
+} from "../wire/services.js";
+import { fromStatus } from "../wire/status.js";
+import type { BrokerCalls } from "./broker-calls.js";
+import { connectionQueryMessage } from "./connections/connection-queries.js";
+import { groupDescriptionFrom, groupPlaceToken, stateFrom } from "./group-messages.js";
+import {
+  commitOffsetsMessage,
+  commitResultFrom,
+  fetchOffsetsMessage,
+  groupOffsetFrom,
+  leaderFrom,
+  listedOffsetFrom,
+  positionMessage,
+} from "./offset-messages.js";
+import { encodePageToken } from "./page-token.js";
+import { createTopicMessage, topicFrom, updateTopicMessage } from "./topic-messages.js";
+
+/** Sends requests to another broker through the public API. */
+export class GrpcRemoteBroker implements RemoteBroker {
+  readonly #calls: BrokerCalls;
+  readonly #broker: BrokerInfo;
+  readonly #context: CallContext;
+
+  constructor(calls: BrokerCalls, broker: BrokerInfo, context: CallContext) {
+    this.#calls = calls;
+    this.#broker = broker;
+    this.#context = context;
+  }
+
+  async createTopic(request: TopicRequest): Promise<TopicDescription> {
+    return topicFrom((await this.#call(adminService.CreateTopic, createTopicMessage(request))).topic);
+  }
+
+  async updateTopic(name: string, change: TopicChange): Promise<TopicDescription> {
+    return topicFrom((await this.#call(adminService.UpdateTopic, updateTopicMessage(name, change))).topic);
+  }
+
+  async deleteTopic(name: string): Promise<void> {
+    await this.#call(adminService.DeleteTopic, { name });
+  }
+
+  async transferLeader({ topic, partition }: TopicPartition, to: NodeId): Promise<void> {
+    await this.#call(adminService.TransferLeader, { topic, partition, nodeId: to });
+  }
+
+  async trim({ topic, partition }: TopicPartition, before: Offset): Promise<Offset> {
+    return offset((await this.#call(adminService.TrimRecords, { topic, partition, beforeOffset: before })).logStartOffset);
+  }
+
+  async raiseFeatureLevel(): Promise<number> {
+    return (await this.#call(adminService.RaiseFeatureLevel, {})).featureLevel;
+  }
+
+  async topics(names: readonly string[]): Promise<readonly Pick<TopicInfo, "name" | "topicId" | "partitions">[]> {
+    const { metadata } = await this.#call(clusterService.GetMetadata, { topics: names });
+    return metadata?.topics.map(({ name, topicId, partitions }) => ({ name, topicId, partitions: partitions.length })) ?? [];
+  }
+
+  async append({ topic, topicId, partition, records, acks, batch, isTransactional }: PartitionAppend): Promise<WrittenRecords> {
+    const { producerId, producerEpoch, baseSequence } = batch;
+    const request = {
+      topic,
+      topicId,
+      partition,
+      records: records.map(withoutDefaultOptions),
+      acks: Acks[acks],
+      producerId,
+      producerEpoch,
+      baseSequence,
+      byPartition: true,
+    };
+    if (isTransactional !== true) return writtenFrom(await this.#call(produceService.Append, request), records.length);
+    const response = await this.#call(produceService.Append, { ...request, transactional: true });
+    return { ...writtenFrom(response, records.length), participant: response.participant };
+  }
+
+  async askQueues(request: PeerRequest): Promise<unknown> {
+    return JSON.parse((await this.#call(queuePeerService.Ask, { json: JSON.stringify(request) })).json);
+  }
+
+  async askTransactions(request: TransactionPeerRequest): Promise<unknown> {
+    return JSON.parse((await this.#call(transactionPeerService.AskTransactions, { json: JSON.stringify(request) })).json);
+  }
+
+  async changeAccess(command: AccessCommand): Promise<AccessChange> {
+    return JSON.parse((await this.#call(accessPeerService.ChangeAccess, { json: JSON.stringify(command) })).json);
+  }
+
+  async newestAccessVersion(): Promise<number> {
+    return (await this.#call(accessPeerService.GetAccessVersion, {})).version;
+  }
+
+  async askController(request: ControllerRequest): Promise<unknown> {
+    return JSON.parse((await this.#call(operationsPeerService.Operate, { json: JSON.stringify(request) })).json);
+  }
+
+  async awaitVersions(versions: ViewVersions): Promise<void> {
+    await this.#call(operationsPeerService.AwaitVersions, versions);
+  }
+
+  async listConnections(query: ConnectionQuery): Promise<SelectedConnections> {
+    const { connections, nextPageToken, total } = await this.#call(connectionService.ListConnections, connectionQueryMessage(query));
+    return { connections: connections.map(connectionFrom), hasMore: nextPageToken !== "", total };
+  }
+
+  async closeConnection(id: string): Promise<ConnectionDescription> {
+    return connectionFrom((await this.#call(connectionService.CloseConnection, { id })).connection);
+  }
+
+  initProducer(name: string): Promise<ProducerInfo> {
+    return this.#call(produceService.InitProducer, { name });
+  }
+
+  reserveProducerIds(count: number): Promise<ProducerInfo> {
+    return this.#call(produceService.InitProducer, { count });
+  }
+
+  async fetch({
+    topic,
+    partition,
+    offset: from,
+    bytesMax,
+    bytesMin,
+    waitMsMax,
+    uncommitted,
+    kafkaCompressions = ALL_KAFKA_COMPRESSIONS,
+    filter,
+  }: FetchRequest): Promise<FetchedRecords> {
+    const request = { topic, partition, offset: from, maxBytes: bytesMax, minBytes: bytesMin, maxWaitMs: waitMsMax, uncommitted, kafkaCompressions };
+    const { batches, highWatermark, logStartOffset, nextOffset, leader, isFiltered } = await this.#call(
+      fetchService.Fetch,
+      filter === undefined ? request : { ...request, filter: filter.filter },
+    );
+    if (filter !== undefined && isFiltered !== true) throw filterIgnored(`broker ${this.#broker.nodeId}`);
+    return {
+      batches,
+      readableOffset: offset(highWatermark),
+      logStartOffset: offset(logStartOffset),
+      nextOffset: offset(nextOffset),
+      leader: leaderFrom(leader),
+    };
+  }
+
+  readCopy(request: CopyRead): Promise<CopyReadResult> {
+    return this.#call(copyService.ReadCopy, request);
+  }
+
+  writeCopy(request: CopyWrite): Promise<CopyWriteResult> {
+    return this.#call(copyService.WriteCopy, request);
+  }
+
+  async listOffsets(queries: readonly OffsetQuery[]): Promise<readonly (ListedOffset | QuireError)[]> {
+    const messages = queries.map(({ topic, partition, position, uncommitted = false }) => ({
+      topic,
+      partition,
+      position: positionMessage(position),
+      uncommitted,
+    }));
+    return (await this.#call(fetchService.ListOffsets, { queries: messages })).answers.map(listedOffsetFrom);
+  }
+
+  async commitOffsets(commits: readonly OffsetCommit[]): Promise<readonly (CommitResult | QuireError)[]> {
+    return (await this.#call(groupService.CommitOffsets, commitOffsetsMessage(commits))).answers.map(commitResultFrom);
+  }
+
+  async committedOffsets(queries: readonly CommittedOffsetQuery[]): Promise<readonly (GroupOffset | QuireError)[]> {
+    return (await this.#call(groupService.FetchOffsets, fetchOffsetsMessage(queries))).answers.map(groupOffsetFrom);
+  }
+
+  async groupStates({ prefix, after, countMax }: GroupSelection): Promise<ReadonlyMap<string, GroupState>> {
+    const request = { namePrefix: prefix, pageSize: countMax, pageToken: after === undefined ? "" : encodePageToken({ after, prefix }) };
+    const { groups } = await this.#call(groupService.ListGroups, request);
+    const own = groups.filter(({ coordinatorNodeId }) => coordinatorNodeId === this.#broker.nodeId);
+    return new Map(
+      own.flatMap(({ name, state: code }) => {
+        const state = stateFrom(code);
+        return state === undefined ? [] : [[name, state]];
+      }),
+    );
+  }
+
+  async deleteGroup(name: string): Promise<void> {
+    await this.#call(groupService.DeleteGroup, { group: name });
+  }
+
+  async describeGroup(name: string, after: GroupPlace): Promise<GroupDescription> {
+    return groupDescriptionFrom(await this.#call(groupService.DescribeGroup, { group: name, pageToken: groupPlaceToken(after) }));
+  }
+
+  #call<Request, Response>(method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
+    return this.#calls.call(this.#broker, this.#context, method, request);
+  }
+}
+
+/** The generated encoder also writes zeros and empty texts. They could make the forwarded request exceed the size limit that the client's request has met. */
+function withoutDefaultOptions(record: PlainRecord): Init<AppendRecord> {
+  if (record.job == null) return record;
+  return { ...record, job: Object.fromEntries(Object.entries(record.job).filter(([, value]) => value !== 0 && value !== "")) };
+}
+
+/**
+ * Converts the response to an `Append` whose records all belong to one partition. A leader that runs release 0.1.0 returns one result for each record, although
+ * it also writes them as one batch.
+ *
+ * @throws QuireError the reason why the records were not written, or may not have been written
+ */
+function writtenFrom({ parts, records }: AppendResponse, count: number): WrittenRecords {
+  const [part] = parts;
+  const failed = part?.error ?? records.find(({ error }) => error !== null)?.error;
+  if (failed) throw fromStatus(failed);
+  const answered = part?.recordCount ?? records.length;
+  const [first = { offset: -1, replicasOnDisk: 0 }] = records;
+  if (answered === count)
+    return { baseOffset: offset(part?.baseOffset ?? first.offset), replicasOnDisk: (part ?? first).replicasOnDisk, duplicates: part?.duplicates ?? [] };
+  throw new QuireError("WRITE_OUTCOME_UNKNOWN", `the leader answered for ${answered} of ${count} records; the others may or may not be written`);
+}

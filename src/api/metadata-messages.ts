@@ -1,0 +1,92 @@
+/** Converts the cluster view to messages. */
+import { limits } from "../base/limits.js";
+import type { ClusterView, PartitionInfo, TopicInfo } from "../core/cluster/view.js";
+import type {
+  BrokerMetadata,
+  ClientLimits,
+  MetadataMessage,
+  PartitionMessage,
+  PartitionMetadata,
+  TopicMetadata,
+  TopicPartitionsMetadata,
+  WatchMetadataResponse,
+} from "../wire/messages/admin-messages.js";
+import type { Init } from "../wire/messages/messages.js";
+import type { EdgeLimits } from "./edge.js";
+import { bytesOfTopic, type TopicPage } from "./metadata-pages.js";
+
+export const brokerMetadata = (view: ClusterView): BrokerMetadata[] =>
+  view.brokers().map(({ nodeId, address, rack }) => ({ nodeId, address, rack, alive: view.isAlive(nodeId) }));
+
+export const topicMetadata = (view: ClusterView, topic: TopicInfo): TopicMetadata => ({
+  name: topic.name,
+  topicId: topic.topicId,
+  partitions: topic.assignments.map((partition) => partitionMetadata(view, partition)),
+  batchBytesMax: topic.settings.batchBytesMax,
+  ...(topic.settings.recordBytesMax !== undefined && { recordBytesMax: topic.settings.recordBytesMax }),
+});
+
+export const partitionMetadata = (view: ClusterView, partition: PartitionInfo): PartitionMetadata & Init<PartitionMessage> => {
+  const leader = view.leader(partition.replicaSetId);
+  return {
+    partition: partition.partition,
+    leaderNodeId: leader?.nodeId ?? 0,
+    term: leader?.term ?? 0,
+    replicaNodeIds: partition.replicas.map(({ nodeId }) => nodeId),
+  };
+};
+
+/** Returns a message with the brokers, the limits and a page of topics. */
+export function metadata(view: ClusterView, { topics, next }: Pick<TopicPage, "topics" | "next">, edgeLimits: EdgeLimits): MetadataMessage {
+  return {
+    clusterId: view.clusterId,
+    controllerNodeId: view.controller ?? 0,
+    brokers: brokerMetadata(view),
+    topics: topics.map((topic) => topicMetadata(view, topic)),
+    limits: clientLimits(edgeLimits),
+    answeredByNodeId: view.self,
+    moreTopics: next !== undefined,
+    featureLevel: view.featureLevel,
+  };
+}
+
+/** The parts of the cluster metadata that a message describes. */
+export interface MetadataParts {
+  /** The names of topics that are described with all their partitions. Deleted topics may be among them. */
+  readonly topics: Iterable<string>;
+  /** Single partitions of other topics, by topic name. */
+  readonly leaders: Iterable<readonly [topic: string, partitions: readonly number[]]>;
+  readonly brokers: boolean;
+}
+
+/** Returns the maximum size of the topics and partitions in a message. */
+export function bytesOfParts(view: ClusterView, { topics, leaders }: Omit<MetadataParts, "brokers">): number {
+  let bytes = 0;
+  const deleted = { topicId: "", partitions: 0, replicas: 0 };
+  for (const name of topics) bytes += bytesOfTopic(view.topic(name) ?? { name, ...deleted });
+  for (const [name, { length }] of leaders) bytes += bytesOfTopic({ name, ...deleted, ...view.topic(name), partitions: length });
+  return bytes;
+}
+
+/** Returns a message with the present state of `parts`, and the maximum size of the topics and partitions in this message. */
+export function metadataDelta(view: ClusterView, parts: MetadataParts): { message: Init<WatchMetadataResponse>; bytes: number } {
+  const topics: TopicMetadata[] = [];
+  const deletedTopics: string[] = [];
+  const partitions: TopicPartitionsMetadata[] = [];
+  for (const name of parts.topics) {
+    const topic = view.topic(name);
+    if (topic === undefined) deletedTopics.push(name);
+    else topics.push(topicMetadata(view, topic));
+  }
+  for (const [name, numbers] of parts.leaders) {
+    const topic = view.topic(name);
+    if (topic === undefined) continue;
+    const changed = numbers.flatMap((partition) => topic.assignments[partition] ?? []);
+    partitions.push({ topic: name, topicId: topic.topicId, partitions: changed.map((partition) => partitionMetadata(view, partition)) });
+  }
+  const brokers = parts.brokers ? brokerMetadata(view) : [];
+  const delta = { brokers, topics, deletedTopics, controllerNodeId: view.controller ?? 0, partitions, featureLevel: view.featureLevel };
+  return { message: { change: "delta", delta }, bytes: bytesOfParts(view, parts) };
+}
+
+const clientLimits = ({ recordBytesMax, batchBytesMax }: EdgeLimits): ClientLimits => ({ recordBytesMax, batchBytesMax, requestBytesMax: limits.requestBytes });

@@ -1,0 +1,88 @@
+/** Converts offsets of partitions and consumer groups to messages and back. */
+import { unreachable } from "../base/assert.js";
+import { QuireError } from "../base/errors.js";
+import { nodeId, offset, term } from "../base/ids.js";
+import type { Position } from "../core/broker/data-plane-port.js";
+import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-offsets/group-offsets-port.js";
+import type { PartitionLeader, TopicPartition } from "../core/cluster/view.js";
+import type { CommitResult, GroupOffset } from "../server/routing/group-offsets.js";
+import type { ListedOffset } from "../server/routing/list-offsets.js";
+import type { OffsetAnswer } from "../wire/messages/data-messages.js";
+import type { CommitAnswer, CommitOffsetsRequest, FetchOffsetsRequest, OffsetFetchAnswer } from "../wire/messages/group-messages.js";
+import { type Init, NamedPosition, type PartitionLeaderMessage, type PositionMessage } from "../wire/messages/messages.js";
+import { fromStatus } from "../wire/status.js";
+import { type Edge, leaderMessage, refused } from "./edge.js";
+
+export function positionMessage(position: Position): PositionMessage {
+  switch (position.kind) {
+    case "earliest":
+      return { position: "named", named: NamedPosition.earliest };
+    case "latest":
+      return { position: "named", named: NamedPosition.latest };
+    case "offset":
+      return { position: "offset", offset: position.offset };
+    case "timestamp":
+      return { position: "timestampMs", timestampMs: position.timestampMs };
+    default:
+      return unreachable(position);
+  }
+}
+
+export const leaderFrom = (message: PartitionLeaderMessage | null): PartitionLeader => ({
+  nodeId: nodeId(message?.nodeId ?? 0),
+  term: term(message?.term ?? 0),
+});
+
+export const listedOffsetMessage = (edge: Edge, outcome: ListedOffset | QuireError, at: TopicPartition | undefined): Init<OffsetAnswer> =>
+  outcome instanceof QuireError
+    ? { offset: 0, ...refused(edge, outcome, at) }
+    : { offset: outcome.offset, timestampMs: outcome.timestampMs, leader: leaderMessage(edge.view, outcome.leader, at), error: null };
+
+export const listedOffsetFrom = (answer: OffsetAnswer): ListedOffset | QuireError =>
+  answer.error === null ? { offset: offset(answer.offset), timestampMs: answer.timestampMs, leader: leaderFrom(answer.leader) } : fromStatus(answer.error);
+
+export function commitOffsetsMessage(commits: readonly OffsetCommit[]): CommitOffsetsRequest {
+  const [{ group, memberId } = { group: "", memberId: "" }] = commits;
+  return {
+    group,
+    memberId,
+    commits: commits.map(({ topic, partition, generation, offset, ifNone = false }) => ({ topic, partition, generation, offset, ifNone })),
+  };
+}
+
+export const commitResultMessage = (edge: Edge, outcome: CommitResult | QuireError, at: TopicPartition | undefined): Init<CommitAnswer> =>
+  outcome instanceof QuireError
+    ? { offset: 0, ...refused(edge, outcome, at) }
+    : { offset: outcome.offset, leader: leaderMessage(edge.view, outcome.leader, at), error: null };
+
+export const commitResultFrom = (answer: CommitAnswer): CommitResult | QuireError =>
+  answer.error === null ? { offset: offset(answer.offset), leader: leaderFrom(answer.leader) } : fromStatus(answer.error);
+
+export function fetchOffsetsMessage(queries: readonly CommittedOffsetQuery[]): FetchOffsetsRequest {
+  return {
+    group: queries[0]?.group ?? "",
+    memberId: queries.find(({ owner }) => owner !== undefined)?.owner?.memberId ?? "",
+    fetches: queries.map(({ topic, partition, owner }) => ({ topic, partition, generation: owner?.generation ?? 0 })),
+  };
+}
+
+export function groupOffsetMessage(edge: Edge, outcome: GroupOffset | QuireError, at: TopicPartition | undefined): Init<OffsetFetchAnswer> {
+  if (outcome instanceof QuireError) return refused(edge, outcome, at);
+  const { readableOffset, leader, ...rest } = outcome;
+  return { ...rest, highWatermark: readableOffset, leader: leaderMessage(edge.view, leader, at), error: null };
+}
+
+export function groupOffsetFrom(answer: OffsetFetchAnswer): GroupOffset | QuireError {
+  if (answer.error !== null) return fromStatus(answer.error);
+  return {
+    offset: answer.offset === undefined ? undefined : offset(answer.offset),
+    generation: answer.generation,
+    committedMs: answer.committedMs,
+    logStartOffset: offset(answer.logStartOffset),
+    readableOffset: offset(answer.highWatermark),
+    abortedRecords: answer.abortedRecords,
+    lagMs: answer.lagMs,
+    recordsPerSecond: answer.recordsPerSecond,
+    leader: leaderFrom(answer.leader),
+  };
+}

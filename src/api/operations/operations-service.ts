@@ -1,0 +1,80 @@
+/** The RPCs of `OperationsService` that the controller answers. */
+
+import { type CallContext, maySee } from "../../base/call-context.js";
+import { brokerStateNumber, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
+import { limits } from "../../base/limits.js";
+import { askController } from "../../server/routing/operations/ask-controller.js";
+import type { Empty, Init } from "../../wire/messages/messages.js";
+import {
+  type CancelMovesRequest,
+  type CancelMovesResponse,
+  type GetBrokerStateRequest,
+  type GetBrokerStateResponse,
+  type ListMovesRequest,
+  type ListMovesResponse,
+  MOVE_PHASES,
+  type SetBrokerStateRequest,
+  type StartMovesRequest,
+  type ThrottleMovesRequest,
+} from "../../wire/messages/operations-messages.js";
+import type { Edge } from "../edge.js";
+import { decodePageToken, encodePageToken } from "../page-token.js";
+import { count, integerOr, nodeIdField, refuseField } from "../validate.js";
+import { moveField, selectionField, successorField, targetMessage, throttleField } from "./move-fields.js";
+
+const PAGE_SIZE_DEFAULT = 100;
+
+export async function setBrokerState(edge: Edge, request: SetBrokerStateRequest, context: CallContext): Promise<Empty> {
+  const nodeId = nodeIdField(request.nodeId, "node_id");
+  const state = brokerStateOfNumber(request.state);
+  if (state === undefined || state === "removed") refuseField("state", `is ${request.state}`, "use 1 (active), 2 (drained) or 3 (leaving)");
+  const successor = successorField(request.successorNodeId, "successor_node_id");
+  if (successor !== undefined && state !== "leaving") refuseField("successor_node_id", `is set for the state ${state}`, "set it only for a leaving broker");
+  await askController(edge, { kind: "set-broker-state", nodeId, state, successor, allowFewerDomains: request.allowFewerDomains }, context);
+  return {};
+}
+
+export async function getBrokerState(edge: Edge, request: GetBrokerStateRequest, context: CallContext): Promise<Init<GetBrokerStateResponse>> {
+  const progress = await askController(edge, { kind: "broker-progress", nodeId: nodeIdField(request.nodeId, "node_id") }, context);
+  return { ...progress, state: brokerStateNumber(progress.state), kept: progress.kept.filter(({ topic }) => maySee(context, "topic", topic)) };
+}
+
+export async function startMoves(edge: Edge, { moves, pin }: StartMovesRequest, context: CallContext): Promise<Empty> {
+  count(moves, "moves", 1, limits.movesPerRequest);
+  await askController(edge, { kind: "start-moves", moves: moves.map((move, i) => moveField(move, `moves[${i}]`)), pin }, context);
+  return {};
+}
+
+export async function listMoves(edge: Edge, request: ListMovesRequest, context: CallContext): Promise<Init<ListMovesResponse>> {
+  const selection = selectionField(request);
+  const pageSize = integerOr(request.pageSize, "page_size", 1, limits.pageSize, PAGE_SIZE_DEFAULT);
+  const [topic, partition] = decodePageToken(request.pageToken, request.topic, "topic")?.after.split("/") ?? [];
+  const after = topic === undefined ? undefined : { topic, partition: Number(partition) || 0 };
+  const { moves, hasMore, totals, bytesPerSecond } = await askController(edge, { kind: "list-moves", ...selection, after, count: pageSize }, context);
+  const last = moves.at(-1);
+  return {
+    moves: moves
+      .filter((move) => maySee(context, "topic", move.topic))
+      .map((move) => ({
+        move: targetMessage(move),
+        presentNodeIds: move.present,
+        phase: MOVE_PHASES.indexOf(move.phase) + 1,
+        totalBytes: move.bytes?.total,
+        missingBytes: move.bytes?.missing,
+        obstacle: move.obstacle ?? "",
+      })),
+    nextPageToken: hasMore && last !== undefined ? encodePageToken({ after: `${last.topic}/${last.partition}`, prefix: request.topic }) : "",
+    totals,
+    bytesPerSecond,
+  };
+}
+
+export async function cancelMoves(edge: Edge, request: CancelMovesRequest, context: CallContext): Promise<CancelMovesResponse> {
+  if (request.all === (request.topic !== "")) refuseField("topic", request.all ? "is set together with all" : "is missing", "set one of topic and all");
+  return await askController(edge, { kind: "cancel-moves", ...selectionField(request) }, context);
+}
+
+export async function throttleMoves(edge: Edge, request: ThrottleMovesRequest, context: CallContext): Promise<Empty> {
+  await askController(edge, { kind: "throttle-moves", bytesPerSecond: throttleField(request.bytesPerSecond, "bytes_per_second") }, context);
+  return {};
+}

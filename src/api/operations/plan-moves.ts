@@ -1,0 +1,92 @@
+import type { CallContext } from "../../base/call-context.js";
+import { QuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
+import { partitionNotFound } from "../../base/refusals.js";
+import { plural } from "../../base/text/format.js";
+import { allTopics } from "../../core/cluster/all-topics.js";
+import { estimateDurationMs } from "../../core/cluster/balance/estimate-duration.js";
+import { newestTopic } from "../../server/routing/newest-topic.js";
+import { askController, checkOperationsEnabled } from "../../server/routing/operations/ask-controller.js";
+import { findTopic } from "../../server/routing/topics.js";
+import { type PreviewGoal, previewMoves } from "../../server/statistics/plans/preview-moves.js";
+import type { Init } from "../../wire/messages/messages.js";
+import type { PlanMovesRequest, PlanMovesResponse } from "../../wire/messages/operations-messages.js";
+import type { Edge } from "../edge.js";
+import { integer, nodeIdField, refuseField, topicName } from "../validate.js";
+import { moveField, successorField, targetMessage, throttleField } from "./move-fields.js";
+
+/** Plans on this broker, from its own view and statistics, so that plans do not occupy the controller. */
+export async function planMoves(edge: Edge, request: PlanMovesRequest, context: CallContext): Promise<Init<PlanMovesResponse>> {
+  checkOperationsEnabled(edge.view);
+  const goal = await goalOf(edge, request, context);
+  const topic = goal.kind === "replica-count" ? goal.topic : undefined;
+  const bytesPerSecond =
+    request.bytesPerSecond === undefined
+      ? (await askController(edge, { kind: "list-moves", topic, partition: undefined, after: undefined, count: 0 }, context)).bytesPerSecond
+      : throttleField(request.bytesPerSecond, "bytes_per_second");
+  // The ids are read first, because a topic may be deleted and created again while the plan is computed.
+  const topicIds = new Map(allTopics(edge.view).map(({ name, topicId }) => [name, topicId]));
+  const idOf = (name: string): string | undefined => topicIds.get(name) ?? edge.view.topic(name)?.topicId;
+  const { work, moves, ...rest } = await previewMoves(edge, goal);
+  return {
+    ...rest,
+    moves: moves.map((move) => ({ move: targetMessage({ ...move, topicId: idOf(move.topic) }), presentNodeIds: move.present, bytes: move.bytes })),
+    partitions: work.moves,
+    estimatedMs: Math.min(Number.MAX_SAFE_INTEGER, estimateDurationMs(work, bytesPerSecond)),
+    bytesPerSecond,
+  };
+}
+
+async function goalOf(edge: Edge, request: PlanMovesRequest, context: CallContext): Promise<PreviewGoal> {
+  switch (request.goal) {
+    case "rebalance":
+      return { kind: "rebalance" };
+    case "removal": {
+      const nodeId = nodeIdField(request.removal.nodeId, "removal.node_id");
+      const successor = successorField(request.removal.successorNodeId, "removal.successor_node_id");
+      await askController(edge, { kind: "check-removal", nodeId, successor, allowFewerDomains: request.removal.allowFewerDomains }, context);
+      return { kind: "removal", nodeId, successor };
+    }
+    case "move": {
+      const move = moveField(request.move, "move");
+      const { partitions, replicas } = await newestTopic(edge, move.topic, context);
+      if (move.partition >= partitions) throw partitionNotFound(move.topic, move.partition, partitions);
+      checkTarget(edge, move, replicas);
+      return { kind: "move", move };
+    }
+    case "replicaCount": {
+      const { name } = await findTopic(edge, topicName(request.replicaCount.topic, "replica_count.topic"), context);
+      const replicas = integer(request.replicaCount.replicas, "replica_count.replicas", 1, limits.replicasPerPartition);
+      checkEnoughBrokers(edge, replicas);
+      return { kind: "replica-count", topic: name, replicas };
+    }
+    default:
+      return refuseField("goal", "is missing", "set one of rebalance, removal, move and replica_count");
+  }
+}
+
+/** Refuses a target that StartMoves would refuse, so that no plan is shown for it. */
+function checkTarget({ view }: Edge, { topic, partition, target }: ReturnType<typeof moveField>, replicas: number): void {
+  const field = "move.target_node_ids";
+  const refuse = (why: string): never => {
+    const description = `${topic}/${partition} cannot move to brokers ${target.join(", ")}: ${why}`;
+    throw new QuireError("INVALID_FIELD", description, { details: { field }, fields: [{ field, description }] });
+  };
+  if (target.length !== replicas || new Set(target).size !== replicas) refuse(`name ${plural(replicas, "different broker")}, one for each replica`);
+  for (const nodeId of target) {
+    if (view.broker(nodeId) === undefined)
+      refuse(`the list names broker ${nodeId}, which does not belong to the cluster; quire cluster status lists the brokers`);
+  }
+}
+
+function checkEnoughBrokers({ view }: Edge, replicas: number): void {
+  const brokers = view.brokers().filter(({ state }) => state !== "leaving").length;
+  if (replicas <= brokers) return;
+  throw new QuireError(
+    "NOT_ENOUGH_BROKERS",
+    `${replicas} replicas need ${replicas} brokers; the cluster has ${brokers}: request fewer replicas or add brokers`,
+    {
+      details: { replicas, brokers },
+    },
+  );
+}

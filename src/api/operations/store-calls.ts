@@ -1,0 +1,47 @@
+/** The RPCs of `OperationsService` for `quire restore --attach`. */
+import type { CallContext } from "../../base/call-context.js";
+import { checkTopicName } from "../../base/names.js";
+import { describeBounds, isWithin, topicBounds } from "../../base/topics/number-bounds.js";
+import { askController } from "../../server/routing/operations/ask-controller.js";
+import { checkTiersEnabled } from "../../server/routing/operations/store-of.js";
+import { awaitAttached } from "../../server/routing/topics.js";
+import type { Empty, Init } from "../../wire/messages/messages.js";
+import type * as messages from "../../wire/messages/operations-messages.js";
+import type { Edge } from "../edge.js";
+import { integerOr, refuseField } from "../validate.js";
+
+/** An id becomes part of a key in the store. */
+function idField(topicId: string, field: string): string {
+  if (!/^[\w-]{1,64}$/.test(topicId)) refuseField(field, "is no id of a topic", "use a topic_id from DescribeStore");
+  return topicId;
+}
+
+function retentionField(request: messages.AttachTopicRequest, name: "retentionMs" | "retentionBytes", field: string) {
+  const value = request[name];
+  if (value === undefined) return {};
+  if (!isWithin(value, topicBounds[name])) refuseField(field, `is ${value}`, `use ${describeBounds(topicBounds[name])}`);
+  if (request.readOnly) refuseField(field, "does not apply to a read-only topic", "leave it out, or take the store over");
+  return { [name]: value };
+}
+
+export async function describeStore(edge: Edge, request: messages.DescribeStoreRequest, context: CallContext): Promise<Init<messages.DescribeStoreResponse>> {
+  const afterTopicId = request.afterTopicId && idField(request.afterTopicId, "after_topic_id");
+  checkTiersEnabled(edge.view);
+  return await askController(edge, { kind: "describe-store", afterTopicId }, context);
+}
+
+export async function takeOverStore(edge: Edge, _request: Empty, context: CallContext): Promise<messages.TakeOverStoreResponse> {
+  checkTiersEnabled(edge.view);
+  return { waitMs: await askController(edge, { kind: "take-over-store" }, context) };
+}
+
+export async function attachTopic(edge: Edge, request: messages.AttachTopicRequest, context: CallContext): Promise<Init<messages.AttachTopicResponse>> {
+  const { name, readOnly, validateOnly } = request;
+  const [topicId, replicasMax] = [idField(request.topicId, "topic_id"), integerOr(request.replicasMax, "replicas_max", 1, 2 ** 31 - 1, 0)];
+  const retention = { ...retentionField(request, "retentionMs", "retention_ms"), ...retentionField(request, "retentionBytes", "retention_bytes") };
+  if (name !== "") checkTopicName(name);
+  checkTiersEnabled(edge.view);
+  const result = await askController(edge, { kind: "attach-topic", topicId, name, replicasMax, retention, readOnly, validateOnly }, context);
+  if (!validateOnly && !result.wasPresent) await awaitAttached(edge, result.name, readOnly, context);
+  return result;
+}

@@ -1,0 +1,51 @@
+/** The RPCs that read flows. */
+
+import { waivable } from "../../base/access/access.js";
+import { checkPermissions } from "../../base/access/check-permissions.js";
+import type { CallContext } from "../../base/call-context.js";
+import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
+import { queueLimits } from "../../base/limits.js";
+import { flowLimits } from "../../base/queues/flow-link.js";
+import { jobFeaturesNotEnabled } from "../../base/refusals.js";
+import type { TopicPartition } from "../../core/cluster/view.js";
+import { askFlows, listFlow } from "../../server/routing/queues/flows.js";
+import { checkReady } from "../../server/routing/topics.js";
+import type { Init } from "../../wire/messages/messages.js";
+import type * as messages from "../../wire/messages/queue-messages.js";
+import type { Edge } from "../edge.js";
+import { onTopic } from "../security/needs.js";
+import { count, integer, offsetField, partitionNumber, topicName } from "../validate.js";
+
+function partitionOf({ view }: Edge, { topic, partition }: TopicPartition): TopicPartition {
+  const at = { topic: topicName(topic, "topic"), partition: partitionNumber(partition, "partition") };
+  checkReady(view);
+  if (view.featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(view.featureLevel, "flows");
+  return at;
+}
+
+export async function getFlow(edge: Edge, request: messages.GetFlowRequest, context: CallContext): Promise<Init<messages.GetFlowResponse>> {
+  return { jobs: await listFlow(edge, partitionOf(edge, request), offsetField(request.offset, "offset"), context) };
+}
+
+export async function getChildren(edge: Edge, request: messages.GetChildrenRequest, context: CallContext): Promise<Init<messages.GetChildrenResponse>> {
+  const at = partitionOf(edge, request);
+  count(request.offsets, "offsets", 1, queueLimits.jobsAtOnce);
+  const offsets = request.offsets.map((offset) => offsetField(offset, "offsets"));
+  const pages = await askFlows(edge, { kind: "children", ...at, offsets, skip: integer(request.skip, "skip", 0, flowLimits.children) }, context);
+  // The whole call is refused, because a parent must not run with a result silently missing.
+  const sources = new Set(pages.flatMap(({ children }) => children.flatMap(({ topic, end }) => (end?.result || end?.error ? topic : []))));
+  if (context.permissions !== undefined)
+    checkPermissions(
+      context.permissions,
+      [...sources].map((topic) => waivable(onTopic("read", topic))),
+    );
+  const parents = pages.map((page) => ({
+    childCount: page.count,
+    forgotten: page.isForgotten,
+    children: page.children.map(({ topic, partition, onFailure, end }) => {
+      const { offset = -1, jobId = "", state = "pending", error = "", result = "" } = end ?? {};
+      return { topic, partition, onFailure, offset, jobId, state, error, result: Buffer.from(result, "base64") };
+    }),
+  }));
+  return { parents };
+}

@@ -1,0 +1,240 @@
+import { countdown } from "../../base/call-context.js";
+import { QuireError } from "../../base/errors.js";
+import { KIB, limits, queueLimits, relayedWorkLimits } from "../../base/limits.js";
+import { onAbort } from "../../base/on-abort.js";
+import type { LeaseDelivery, LeasedOffsets, Verdict } from "../../core/broker/queues/queues-port.js";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
+import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.js";
+import { findQueue } from "../../server/routing/queues/queue-groups.js";
+import { checkRelayLevel } from "../../server/routing/streams/relay-level.js";
+import { toWork, type Work, type WorkTaker, work } from "../../server/routing/streams/work.js";
+import type { Init } from "../../wire/messages/messages.js";
+import type { JobMessage, JobVerdictMessage, StreamJobsOpen, StreamJobsRequest, StreamJobsResponse } from "../../wire/messages/queue-messages.js";
+import { toStatus } from "../../wire/status.js";
+import { type Edge, partRefused } from "../edge.js";
+import { integer, memberIdField, queueGroupName, refuseField, required, topicName } from "../validate.js";
+import { jobsOf, refusalIn } from "./job-messages.js";
+import { parseHeldTokens, parseResults, type TokenSettlement } from "./job-stream-requests.js";
+import { jobToken } from "./job-token.js";
+import { descriptionField, leaseMsField } from "./queue-fields.js";
+import { weightOf } from "./result-fields.js";
+
+/** A message is written at this size, so that it fits into the 4 MiB of gRPC with the next lease. */
+const MESSAGE_BYTES = 512 * KIB;
+/** The approximate size of a job without its record and id, and of a token with its verdict. */
+const JOB_BYTES = 80;
+const TOKEN_BYTES = 50;
+/** The maximum time for finding or creating the group. */
+const OPEN_MS = 30_000;
+const LEASE_REMEDY = "use a longer lease_ms";
+
+class Outbox {
+  readonly jobs: Init<JobMessage>[] = [];
+  readonly lostTokens: string[] = [];
+  readonly cancelledTokens: string[] = [];
+  readonly askedBackTokens: string[] = [];
+  readonly verdicts: Init<JobVerdictMessage>[] = [];
+}
+
+/** A StreamJobs stream: a worker that reaches all partitions through this broker. What happens in one turn of the event loop is sent as one message. */
+export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
+  workerId = "";
+  description = "";
+  leaseMs: number = queueLimits.leaseMs;
+  held: readonly LeasedOffsets[] = [];
+  readonly #edge: Edge;
+  readonly #stream: BidiStream<StreamJobsRequest, Init<StreamJobsResponse>>;
+  #opened: { readonly group: QueueGroupInfo; readonly work: Work } | undefined;
+  #isOpening = false;
+  #jobsMax = 1;
+  /** The jobs for which the client owes a result, including lost ones, whose handlers may still run. */
+  readonly #tokens = new Set<string>();
+  #settling = 0;
+  #outbox: Outbox | undefined;
+  #outboxBytes = 0;
+  #ending: "leave" | "halfClose" | undefined;
+  #wasCongested = false;
+
+  constructor(edge: Edge, stream: BidiStream<StreamJobsRequest, Init<StreamJobsResponse>>) {
+    this.#edge = edge;
+    this.#stream = stream;
+    stream.serve(this, relayedWorkLimits.waitingBytes);
+  }
+
+  get room(): number {
+    const isFull = this.#stream.waitingBytes >= relayedWorkLimits.waitingBytesMax;
+    return isFull || this.#ending !== undefined ? 0 : Math.max(0, this.#jobsMax - this.#tokens.size);
+  }
+
+  get isCongested(): boolean {
+    return !this.#stream.writable;
+  }
+
+  receive(request: StreamJobsRequest): void {
+    if (this.#opened !== undefined) {
+      if (request.open !== null) refuseField("open", "is set again", "set it only in the first message");
+      return this.#apply(this.#opened, request);
+    }
+    this.#isOpening = true;
+    this.#stream.read(false);
+    this.#open(required(request.open, "open"), request).catch((thrown: unknown) => this.#stream.fail(thrown));
+  }
+
+  writable(): void {
+    if (this.#wasCongested) this.#opened?.work.offer();
+    this.#wasCongested = false;
+    this.#readOrPause();
+  }
+
+  /** The worker keeps its leases, because grpc-js reports the death of a client and a cancelled call in the same way. */
+  halfClosed(): void {
+    this.#ending ??= "halfClose";
+    if (!this.#isOpening) this.#endIfDone();
+  }
+
+  /** The work closes with the call. */
+  closed(): void {}
+
+  deliver(lease: LeaseDelivery): void {
+    const jobs = jobsOf(this.#queueId, lease);
+    const bytes = lease.records.length + jobs.length * JOB_BYTES + lease.jobIds.reduce((sum, { length }) => sum + 3 * length, 0);
+    for (const { token } of jobs) this.#tokens.add(token);
+    this.#add(bytes).jobs.push(...jobs);
+  }
+
+  revoke(jobs: LeasedOffsets, why: "lost" | "cancelled"): void {
+    this.#addTokens(jobs, why);
+  }
+
+  askBack(jobs: LeasedOffsets): void {
+    this.#addTokens(jobs, "askedBack");
+  }
+
+  end(error: QuireError): void {
+    this.#flush();
+    this.#stream.fail(error);
+  }
+
+  get #queueId(): number {
+    return this.#opened?.group.id ?? 0;
+  }
+
+  #addTokens({ partition, leaseId, offsets }: LeasedOffsets, why: "lost" | "cancelled" | "askedBack"): void {
+    const tokens = offsets.map((offset) => jobToken({ group: this.#queueId, partition, leaseId, offset }));
+    this.#add(tokens.length * TOKEN_BYTES)[`${why}Tokens`].push(...tokens);
+  }
+
+  async #open(open: StreamJobsOpen, first: StreamJobsRequest): Promise<void> {
+    const edge = this.#edge;
+    const { session } = this.#stream;
+    const [topic, name] = [topicName(open.topic, "open.topic"), queueGroupName(open.group, "open.group")];
+    if (open.workerId === "" && open.heldTokens.length > 0) refuseField("open.held_tokens", "is set without worker_id", "use the id of the earlier stream");
+    this.workerId = open.workerId === "" ? edge.random.uuid() : memberIdField(open.workerId, "open.worker_id");
+    this.leaseMs = leaseMsField(open.leaseMs, "open.lease_ms", queueLimits.leaseMs);
+    this.description = descriptionField(open.description, "open.description") || session.caller.address;
+    // A stream that will be refused must not create the group.
+    await session.require(toWork(topic, name));
+    checkRelayLevel(edge.view);
+    const group = await findQueue(edge, topic, name, { ...session, remainingMs: countdown(edge.clock, OPEN_MS) }, "earliest");
+    if (this.#stream.hasEnded) return;
+    this.held = parseHeldTokens(open.heldTokens, group.id);
+    for (const token of open.heldTokens) this.#tokens.add(token);
+    this.#opened = { group, work: work(edge, group, this, session) };
+    this.#isOpening = false;
+    this.#add(0);
+    this.#stream.onSilence(edge.limits.streamHeartbeatMs, () => this.#add(0));
+    this.#renewWhileAlive(this.#opened.work);
+    this.#apply(this.#opened, first);
+  }
+
+  /** gRPC libraries answer the pings of HTTP/2 while their program is busy, so a client needs no code to keep its leases. */
+  #renewWhileAlive(work: Work): void {
+    const { clock, pingClient } = this.#edge;
+    const { caller, signal } = this.#stream.context;
+    const periodMs = Math.min(this.leaseMs / 3, relayedWorkLimits.renewMsMax);
+    const silentMsMax = Math.max(this.leaseMs, relayedWorkLimits.silenceMs);
+    let receivedBytes: number | undefined;
+    let silentMs = 0;
+    const timer = clock.every(periodMs, () => {
+      const before = receivedBytes;
+      receivedBytes = pingClient?.(caller.address);
+      silentMs = receivedBytes !== undefined && receivedBytes === before ? silentMs + periodMs : 0;
+      if (silentMs < silentMsMax) return work.renew();
+      this.end(new QuireError("DEADLINE", `the client has answered no ping for ${Math.round(silentMs)} ms; ${LEASE_REMEDY} if it may pause for so long`));
+    });
+    onAbort(signal, () => timer.cancel());
+  }
+
+  #apply({ group, work }: { readonly group: QueueGroupInfo; readonly work: Work }, { maxJobs, results, leave }: StreamJobsRequest): void {
+    if (this.#ending === "leave") refuseField("leave", "was set in an earlier message", "set it only in the last message");
+    // All results are checked first, so that an invalid message changes nothing.
+    const settlements = parseResults(results, group.id);
+    if (maxJobs !== undefined) this.#jobsMax = integer(maxJobs, "max_jobs", 0, relayedWorkLimits.jobsPerWorker);
+    for (const settlement of settlements) this.#settle(work, group.topic, settlement);
+    if (leave) this.#ending = "leave";
+    work.offer();
+    this.#readOrPause();
+    this.#endIfDone();
+  }
+
+  #settle(work: Work, topic: string, { tokens, ...settlement }: TokenSettlement): void {
+    const { partition, offsets, outcome } = settlement;
+    if (outcome !== "progress") for (const token of tokens) this.#tokens.delete(token);
+    const weight = weightOf(settlement);
+    this.#settling += weight;
+    const refuse = (token: string, thrown: unknown): void =>
+      void this.#add(TOKEN_BYTES + limits.errorBytes).verdicts.push({ token, error: toStatus(partRefused(thrown, this.#edge)) });
+    const judge = (verdict: Verdict): void => {
+      // A job that is no longer leased needs no release. This is how a client reports a job that Transact or Settle has finished.
+      const mayRefuse = outcome !== "release" && verdict.lost.length + verdict.settled.length + verdict.cancelled.length > 0;
+      for (const [at, token] of tokens.entries()) {
+        const offset = offsets[at] as number;
+        const refusal = mayRefuse ? refusalIn(verdict, { topic, partition, offset }, LEASE_REMEDY) : undefined;
+        if (refusal === undefined) this.#add(TOKEN_BYTES).verdicts.push({ token, late: verdict.late.includes(offset) || undefined });
+        else refuse(token, refusal);
+      }
+    };
+    const answered = (): void => {
+      this.#settling -= weight;
+      this.#readOrPause();
+      this.#endIfDone();
+    };
+    work
+      .settle(settlement)
+      .then(judge, (thrown: unknown) => tokens.forEach((token) => refuse(token, thrown)))
+      .then(answered, (thrown: unknown) => this.#stream.fail(thrown));
+  }
+
+  #readOrPause(): void {
+    const { settlingJobs, waitingBytesMax } = relayedWorkLimits;
+    this.#stream.read(!this.#isOpening && this.#settling < settlingJobs && this.#stream.waitingBytes < waitingBytesMax);
+  }
+
+  #endIfDone(): void {
+    if (this.#ending === undefined || this.#settling > 0) return;
+    this.#flush();
+    if (this.#opened === undefined) return this.#stream.end();
+    void this.#opened.work.close(this.#ending === "leave").then(() => this.#stream.end());
+  }
+
+  /** Returns the next message, to which the caller adds an item of about `bytes`. */
+  #add(bytes: number): Outbox {
+    if (this.#outboxBytes >= MESSAGE_BYTES) this.#flush();
+    this.#outboxBytes += bytes;
+    if (this.#outbox !== undefined) return this.#outbox;
+    this.#outbox = new Outbox();
+    // Not `queueMicrotask`, which the fake timers of Jest replace, also for a test cluster.
+    void Promise.resolve().then(() => this.#flush());
+    return this.#outbox;
+  }
+
+  #flush(): void {
+    const outbox = this.#outbox;
+    if (outbox === undefined) return;
+    const bytes = this.#outboxBytes;
+    this.#outbox = undefined;
+    this.#outboxBytes = 0;
+    this.#stream.write(outbox, TOKEN_BYTES + bytes);
+    this.#wasCongested ||= this.isCongested;
+  }
+}

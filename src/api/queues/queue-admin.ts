@@ -1,0 +1,133 @@
+/** The RPCs about queue groups as a whole. */
+
+import { type CallContext, maySee } from "../../base/call-context.js";
+import { QuireError } from "../../base/errors.js";
+import { ROCKETMQ_LEVEL, SHARE_GROUPS_LEVEL } from "../../base/feature-level.js";
+import { checkQueueNumbers } from "../../base/queues/queue-settings.js";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
+import { livePollersOf } from "../../server/routing/queues/live-pollers.js";
+import { allAnswered, askPartitions } from "../../server/routing/queues/peer-requests.js";
+import { toUseDeadLetterRoute } from "../../server/routing/queues/queue-authors.js";
+import * as routing from "../../server/routing/queues/queue-groups.js";
+import { checkReady } from "../../server/routing/topics.js";
+import type { Empty, Init } from "../../wire/messages/messages.js";
+import type * as messages from "../../wire/messages/queue-messages.js";
+import type { Edge } from "../edge.js";
+import { ListPage } from "../list-page.js";
+import { stepRefusal } from "../security/authorize-step.js";
+import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../security/authorship.js";
+import { streamSteps } from "../security/method-table.js";
+import { count, integer, queueGroupName, topicName } from "../validate.js";
+import { newestQueueNamed, queueNamed } from "./queue-fields.js";
+import { settingsIn } from "./settings-in.js";
+
+const GROUPS_PER_PAGE = 100;
+const RENEWALS_MAX = 10_000;
+
+export async function configureQueue(
+  edge: Edge,
+  request: messages.ConfigureQueueRequest,
+  context: CallContext,
+): Promise<Init<messages.ConfigureQueueResponse>> {
+  const settings = settingsIn(request.settings);
+  checkQueueNumbers(settings);
+  const { authorship } = request;
+  const group = await routing.configureQueue(
+    edge,
+    {
+      topic: topicName(request.topic, "topic"),
+      name: queueGroupName(request.group, "group"),
+      create: request.mustExist ? undefined : request.fromLatest ? "latest" : "earliest",
+      settings,
+      ...(request.shareGroup === true && edge.view.featureLevel >= SHARE_GROUPS_LEVEL && { isShare: true }),
+      ...(authorship && { by: { authors: parseAuthors(edge, authorship, context), isChosen: !authorship.isImplied } }),
+    },
+    context,
+  );
+  return { queue: queueMessage(group) };
+}
+
+export async function describeQueue(edge: Edge, request: messages.DescribeQueueRequest, context: CallContext): Promise<Init<messages.DescribeQueueResponse>> {
+  const [queue] = await withStatus(edge, [await queueNamed(edge, request, context)], context);
+  return { queue };
+}
+
+export async function listQueues(edge: Edge, request: messages.ListQueuesRequest, context: CallContext): Promise<Init<messages.ListQueuesResponse>> {
+  const { topic, group } = request;
+  if (topic !== "") topicName(topic, "topic");
+  if (group !== "") queueGroupName(group, "group");
+  integer(request.pageSize, "page_size", 0, GROUPS_PER_PAGE);
+  const page = new ListPage(request, `${topic} ${group}`);
+  checkReady(edge.view);
+  const named = edge.queues.view.groups().filter((info) => (topic === "" || info.topic === topic) && (group === "" || info.name === group));
+  const selected = named.filter((info) => maySee(context, "topic", info.topic) && maySee(context, "group", info.name));
+  const hasAuthors = showsAuthors(request, context);
+  const { items, nextPageToken } = page.ofNames(
+    selected,
+    (info) => `${info.topic} ${info.name}`,
+    (info) => (hasAuthors ? authorsBytes(info.deadLetterRoute) : 0),
+  );
+  return { queues: await withStatus(edge, items, context, hasAuthors), nextPageToken };
+}
+
+export async function deleteQueue(edge: Edge, { topic, group }: messages.DeleteQueueRequest, context: CallContext): Promise<Empty> {
+  const known = edge.queues.view.groupsOf(topic).find(({ name }) => name === group);
+  if (known?.isShare === true) await checkNoConsumers(edge, known, context);
+  if (known?.settings.orderByKey === true && edge.view.featureLevel >= ROCKETMQ_LEVEL) await checkNoFifoConsumers(edge, known);
+  await routing.changeQueues(edge, { kind: "delete-queue", topic: topicName(topic, "topic"), name: queueGroupName(group, "group") }, context);
+  return {};
+}
+
+/** A member of a share group would create the group again at once, by default at the end of the topic, and silently skip the records in between. */
+async function checkNoConsumers(edge: Edge, group: QueueGroupInfo, context: CallContext): Promise<void> {
+  const [report] = await routing.reportQueues(edge, [group], context);
+  if ((report?.workers.length ?? 0) > 0) throw hasConsumers(group, "a Kafka share group");
+}
+
+/** A RocketMQ consumer would create the group again at once, but without its order. */
+async function checkNoFifoConsumers(edge: Edge, group: QueueGroupInfo): Promise<void> {
+  if ((await livePollersOf(edge, group)).size > 0) throw hasConsumers(group, "a FIFO group of RocketMQ");
+}
+
+function hasConsumers({ name, topic }: QueueGroupInfo, kind: string): QuireError {
+  const remedy = `stop them first, or discard its records with: quire queue drain ${name} --topic ${topic}`;
+  return new QuireError("GROUP_NOT_EMPTY", `queue group ${name} is ${kind} with consumers; ${remedy}`, { details: { group: name } });
+}
+
+export async function drainQueue(edge: Edge, request: messages.DrainQueueRequest, context: CallContext): Promise<Init<messages.DrainQueueResponse>> {
+  const group = await newestQueueNamed(edge, request, context);
+  // An empty request first, so that a partition without a leader refuses the call before anything is discarded.
+  allAnswered(await askPartitions(edge, routing.forPartitions(edge, group, { kind: "begin" }), context));
+  const counts = allAnswered(await askPartitions(edge, routing.forPartitions(edge, group, { kind: "drain" }), context));
+  return { discarded: counts.reduce((sum, discarded) => sum + discarded, 0) };
+}
+
+export async function renewLeases(edge: Edge, { workers }: messages.RenewLeasesRequest, context: CallContext): Promise<Empty> {
+  count(workers, "workers", 1, RENEWALS_MAX);
+  const { queues } = edge;
+  for (const worker of workers) {
+    if (queues.view.group(worker.queueId) === undefined || stepRefusal(context, streamSteps.Work.open, worker, edge) !== undefined) continue;
+    queues.queue(worker.queueId).renew(worker.workerId);
+  }
+  return {};
+}
+
+const queueMessage = ({ id, topic, name, settings, amqp, isShare }: QueueGroupInfo): Init<messages.QueueMessage> => ({
+  ...{ id, topic, group: name, settings },
+  ...(isShare && { shareGroup: true }),
+  ...(amqp && { amqpQueue: { vhost: amqp.vhost, name: amqp.name } }),
+});
+
+async function withStatus(edge: Edge, groups: readonly QueueGroupInfo[], context: CallContext, hasAuthors = false): Promise<Init<messages.QueueMessage>[]> {
+  const reports = await routing.reportQueues(edge, groups, context);
+  return groups.map((group, at) => {
+    const report = reports[at];
+    const unreportedPartitions = Math.max(0, (edge.view.topic(group.topic)?.partitions ?? 0) - (report?.partitions.length ?? 0));
+    const route = hasAuthors ? group.deadLetterRoute : undefined;
+    return {
+      ...queueMessage(group),
+      ...(route && authorshipField(edge, route, toUseDeadLetterRoute(group), !route.isChosen)),
+      status: { ...report, unreportedPartitions },
+    };
+  });
+}

@@ -1,0 +1,40 @@
+/** The methods of BackupService for Kafka's share groups. */
+import { type CallContext, maySee } from "../../base/call-context.js";
+import { checkExactCopies } from "../../base/check-exact-copies.js";
+import { limits } from "../../base/limits.js";
+import { checkQueueGroupName } from "../../base/names.js";
+import { SHARE_CONFIGS } from "../../base/queues/share-configs.js";
+import { addShareSettings, checkShareLevel, replaceShareSettings } from "../../server/routing/queues/share-settings.js";
+import type { ListShareConfigsRequest, ListShareConfigsResponse, RestoreShareConfigsRequest } from "../../wire/messages/backup-messages.js";
+import type { Empty, Init } from "../../wire/messages/messages.js";
+import type { Edge } from "../edge.js";
+import { decodePageToken, encodePageToken } from "../page-token.js";
+import { refuseField } from "../validate.js";
+
+/** Answers from the view, because backups must work without a controller. */
+export async function listShareConfigs(edge: Edge, { pageToken }: ListShareConfigsRequest, context: CallContext): Promise<Init<ListShareConfigsResponse>> {
+  const after = decodePageToken(pageToken, "")?.after ?? "";
+  checkShareLevel(edge);
+  const { view } = edge.queues;
+  const found = view.configuredShareGroups().filter((name) => name > after && maySee(context, "group", name));
+  const page = found.sort().slice(0, limits.pageSize);
+  const groups = page.map((group) => {
+    const chosen = view.shareSettings(group);
+    return { group, configs: SHARE_CONFIGS.flatMap(({ name, setting }) => (setting in chosen ? { name, value: String(chosen[setting]) } : [])) };
+  });
+  return { groups, nextPageToken: found.length > page.length ? encodePageToken({ after: page.at(-1) ?? "", prefix: "" }) : "" };
+}
+
+export async function restoreShareConfigs(edge: Edge, { group, configs, replace }: RestoreShareConfigsRequest, context: CallContext): Promise<Empty> {
+  checkQueueGroupName(group);
+  if (configs.length > SHARE_CONFIGS.length) refuseField("configs", `has ${configs.length} items`, `the limit is ${SHARE_CONFIGS.length}`);
+  const settings = configs.map(({ name, value }, at) => {
+    const { setting, allowed, parse } =
+      SHARE_CONFIGS.find((config) => config.name === name) ??
+      refuseField(`configs[${at}].name`, "is unknown", `use ${SHARE_CONFIGS.map((config) => config.name).join(", ")}`);
+    return [setting, parse(value) ?? refuseField(`configs[${at}].value`, `is not valid for ${name}`, `use ${allowed}`)];
+  });
+  if (replace) checkExactCopies(edge.view, "replaced share configurations");
+  await (replace ? replaceShareSettings : addShareSettings)(edge, group, Object.fromEntries(settings), context);
+  return {};
+}

@@ -1,0 +1,77 @@
+/** Take and Settle, for workers without a stream. */
+
+import { type CallContext, countdown } from "../../base/call-context.js";
+import { queueSubscription } from "../../base/connections/subscription-log.js";
+import { QuireError } from "../../base/errors.js";
+import { limits, queueLimits } from "../../base/limits.js";
+import type { PartitionRequest, Verdict } from "../../core/broker/queues/queues-port.js";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
+import { askPartitions } from "../../server/routing/queues/peer-requests.js";
+import { take as takeLeases } from "../../server/routing/queues/take.js";
+import type { Init } from "../../wire/messages/messages.js";
+import type { JobResult, SettleRequest, SettleResponse, TakeRequest, TakeResponse } from "../../wire/messages/queue-messages.js";
+import { toStatus } from "../../wire/status.js";
+import { type Edge, partRefused } from "../edge.js";
+import { count, integer, integerOr } from "../validate.js";
+import { jobsOf, refusalIn } from "./job-messages.js";
+import { parseJobToken } from "./job-token.js";
+import { leaseMsField, queueNamed, resultFields } from "./queue-fields.js";
+
+const LEASE_MS = 30_000;
+const WAIT_MS_MAX = 60_000;
+const LEASE_REMEDY = "use a longer lease_ms, or extend it with OUTCOME_PROGRESS";
+/** The deadline of a call without one. It leaves room for the longest wait. */
+export const TAKE_DEADLINE_MS = 70_000;
+
+export async function take(edge: Edge, request: TakeRequest, context: CallContext): Promise<Init<TakeResponse>> {
+  const countMax = integerOr(request.maxJobs, "max_jobs", 1, queueLimits.jobsAtOnce, 1);
+  const leaseMs = leaseMsField(request.leaseMs, "lease_ms", LEASE_MS);
+  const waitMs = integer(request.maxWaitMs, "max_wait_ms", 0, WAIT_MS_MAX);
+  const known = await queueNamed(edge, request, context, "earliest");
+  context.subscriptions?.touch(queueSubscription(known));
+  const waitMsLeft = countdown(edge.clock, waitMs);
+  const takeFrom = async (group: QueueGroupInfo): Promise<Init<TakeResponse>> => {
+    const leases = await takeLeases(edge, group, { countMax, leaseMs, waitMs: waitMsLeft() }, context);
+    return { jobs: leases.flatMap((lease) => jobsOf(group.id, lease)) };
+  };
+  try {
+    return await takeFrom(known);
+  } catch (thrown) {
+    if (!(thrown instanceof QuireError && thrown.reason === "GROUP_NOT_FOUND")) throw thrown;
+    // The group may have been created again before the request. It is not created here, because that would undo a deletion during the wait.
+    return await takeFrom(await queueNamed(edge, request, context));
+  }
+}
+
+export async function settle(edge: Edge, { results }: SettleRequest, context: CallContext): Promise<Init<SettleResponse>> {
+  count(results, "results", 1, Math.min(queueLimits.jobsAtOnce, limits.offsetsPerRequest));
+  const requests = results.map((result, at) => settleRequest(edge, result, `results[${at}]`));
+  const asked = requests.flatMap((request) => (request instanceof QuireError ? [] : request));
+  const answers = await askPartitions(edge, asked, context);
+  let next = 0;
+  const outcomes = requests.map((request) => (request instanceof QuireError ? request : (answers[next++] as Verdict | QuireError)));
+  const errors = outcomes.map((outcome, at) => (outcome instanceof QuireError ? outcome : refusalOf(outcome, requests[at] as PartitionRequest<"settle">)));
+  const [first] = errors;
+  if (first !== undefined && errors.every((error) => error?.reason === first.reason)) throw first;
+  return {
+    verdicts: outcomes.map((outcome, at) => {
+      const error = errors[at];
+      return error === undefined ? { late: (outcome as Verdict).late.length > 0 } : { error: toStatus(partRefused(error, edge)) };
+    }),
+  };
+}
+
+/** Returns GROUP_NOT_FOUND instead of throwing it, because the other results may belong to other groups. */
+function settleRequest({ queues }: Edge, result: JobResult, field: string): PartitionRequest<"settle"> | QuireError {
+  const { group, partition, leaseId, offset } = parseJobToken(result.token, `${field}.token`);
+  const fields = resultFields(result, field);
+  try {
+    return { kind: "settle", topic: queues.queue(group).info.topic, group, partition, leaseId, offsets: [offset], ...fields };
+  } catch (thrown) {
+    if (thrown instanceof QuireError && thrown.reason === "GROUP_NOT_FOUND") return thrown;
+    throw thrown;
+  }
+}
+
+const refusalOf = (verdict: Verdict, { topic, partition, offsets: [offset = 0] }: PartitionRequest<"settle">): QuireError | undefined =>
+  refusalIn(verdict, { topic, partition, offset }, LEASE_REMEDY);

@@ -1,0 +1,53 @@
+/** The RPCs that list users, rules and quotas. */
+import type { CallContext } from "../../base/call-context.js";
+import { accessLimits } from "../../base/limits.js";
+import { describeUser } from "../../core/cluster/access-info.js";
+import { ruleKey } from "../../core/cluster/metadata/rule-table.js";
+import { newestAccess } from "../../server/routing/access.js";
+import type * as messages from "../../wire/messages/security-messages.js";
+import type { Edge } from "../edge.js";
+import { ListPage } from "../list-page.js";
+import { refuseField } from "../validate.js";
+import { principalField } from "./access-fields.js";
+import { onCluster } from "./needs.js";
+
+/** A page token names at most this much of the selection, so that the token stays within its limit. */
+const SELECTION_LENGTH_MAX = 100;
+
+/** A user who may not describe the cluster sees only itself. */
+export async function listUsers(edge: Edge, request: messages.ListUsersRequest, { caller, permissions }: CallContext): Promise<messages.ListUsersResponse> {
+  const { namePrefix } = request;
+  if (namePrefix.length > accessLimits.nameLength) {
+    refuseField("name_prefix", `has ${namePrefix.length} characters`, `use at most ${accessLimits.nameLength}`);
+  }
+  const page = new ListPage(request, namePrefix);
+  const all = [...(await newestAccess(edge)).users()];
+  const seesAll = permissions?.allows(onCluster("describe")) ?? true;
+  const users = all.filter(({ name }) => name.startsWith(namePrefix) && (seesAll || name === caller.principal));
+  const { items, nextPageToken } = pageOf(page, users, ({ name }) => name);
+  return { users: items.map(describeUser), nextPageToken };
+}
+
+export async function listRules(edge: Edge, request: messages.ListRulesRequest): Promise<messages.ListRulesResponse> {
+  const principal = request.principal && principalField(request.principal, "principal");
+  const page = new ListPage(request, principal.slice(0, SELECTION_LENGTH_MAX));
+  const access = await newestAccess(edge);
+  const { items, nextPageToken } = pageOf(page, [...(principal === "" ? access.rules() : access.rulesOf(principal))], ruleKey);
+  return { rules: items, nextPageToken };
+}
+
+export async function listQuotas(edge: Edge, request: messages.ListQuotasRequest): Promise<messages.ListQuotasResponse> {
+  const page = new ListPage(request, "");
+  const { items, nextPageToken } = pageOf(page, [...(await newestAccess(edge)).quotas()], ({ user, clientId }) => `${user}\n${clientId}`);
+  return { quotas: items, nextPageToken };
+}
+
+function pageOf<Item>(page: ListPage, all: readonly Item[], keyOf: (item: Item) => string): { items: Item[]; nextPageToken: string } {
+  const sorted = all.map((item) => ({ key: keyOf(item), item })).sort((a, b) => (a.key < b.key ? -1 : 1));
+  const { items, nextPageToken } = page.ofNames(
+    sorted,
+    ({ key }) => key,
+    ({ item }) => Buffer.byteLength(JSON.stringify(item)),
+  );
+  return { items: items.map(({ item }) => item), nextPageToken };
+}

@@ -1,0 +1,25 @@
+/** Applies the rows of `streamSteps`. */
+
+import { checkPermissions, whenWithdrawn } from "../../base/access/check-permissions.js";
+import type { CallContext } from "../../base/call-context.js";
+import type { QuireError } from "../../base/errors.js";
+import type { Needs } from "./method-row.js";
+import type { Lookup } from "./needs.js";
+
+/** Returns PERMISSION_DENIED if the caller may not take a step. */
+export const stepRefusal = <Step>({ permissions, caller }: CallContext, needs: Needs<Step>, step: Step, lookup: Lookup): QuireError | undefined =>
+  permissions?.refusal(needs(step, lookup, caller));
+
+/** Checks the step that opens a stream, and ends the stream when a permission for that step is withdrawn. @throws QuireError PERMISSION_DENIED */
+export function authorizeStream<Step>(
+  stream: { readonly context: CallContext; fail(error: QuireError): void },
+  needs: Needs<Step>,
+  step: Step,
+  lookup: Lookup,
+): void {
+  const { permissions, caller } = stream.context;
+  if (permissions === undefined) return;
+  const needed = needs(step, lookup, caller);
+  checkPermissions(permissions, needed);
+  whenWithdrawn(permissions, needed, (refusal) => stream.fail(refusal));
+}

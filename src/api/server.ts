@@ -1,0 +1,186 @@
+import { assert } from "../base/assert.js";
+import { type Metrics, noOpMetrics } from "../base/ports.js";
+import type { ConnectionRegistry } from "../server/listener/connections/connection-registry.js";
+import type { CallStep } from "../server/listener/grpc/active-call.js";
+import { logInEarly } from "../server/listener/grpc/authenticate.js";
+import { CallPipeline } from "../server/listener/grpc/call-pipeline.js";
+import { countRefusedCalls } from "../server/listener/grpc/count-refused-calls.js";
+import { decodeRequest } from "../server/listener/grpc/decode-request.js";
+import { GrpcConnections } from "../server/listener/grpc/grpc-connections.js";
+import { limitCalls } from "../server/listener/grpc/limit-calls.js";
+import { withUndecodedRequests } from "../server/listener/grpc/undecoded-request.js";
+import { UnsentAnswers } from "../server/listener/grpc/unsent-answers.js";
+import { EdgeMetrics } from "../server/routing/edge-metrics.js";
+import type { Routing } from "../server/routing/routing.js";
+import { publicServerOptions } from "../wire/channel-options.js";
+import { bindServer, stopServer } from "../wire/server/grpc-server.js";
+import type { CreateServer, RpcServer } from "../wire/transport.js";
+import type { Edge } from "./edge.js";
+import { acceptForwarded, acceptForwardedFromOldBrokers, ForwardedRequestDrain } from "./forwarded-requests.js";
+import { Health, type Readiness } from "./health.js";
+import {
+  addAmqpService,
+  addBackupService,
+  addMqttService,
+  addOperationsService,
+  addPeerServices,
+  addPublicServices,
+  addSecurityService,
+} from "./public-services.js";
+import { addReflection } from "./reflection.js";
+import { methodTable } from "./security/method-table.js";
+import { SubscribeMemory } from "./subscribe-stream.js";
+import type { Tunnel } from "./tunnel.js";
+
+export interface PublicServerOptions extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "logger" | "audit" | "limits"> {
+  readonly routing: Routing;
+  readonly connections: ConnectionRegistry;
+  /** The `host:port` to listen on. Port 0 selects a free port. */
+  readonly listen: string;
+  readonly readiness: Readiness;
+  readonly metrics: Metrics;
+  readonly createServer: CreateServer;
+  /** Identifies the caller, before the request is decoded. It is also the only step of reflection, which needs a login but no permission. Health checks pass no step. */
+  readonly login?: CallStep | undefined;
+  /**
+   * Steps that every call from a client to the public services passes, in this order, after the limits on calls and streams were checked. A forwarded request
+   * has already passed them on the broker that forwarded it.
+   */
+  readonly steps?: readonly CallStep[];
+  /** Steps that every request from another broker passes, after its original caller is known. */
+  readonly forwardedSteps?: readonly CallStep[];
+  readonly tunnel?: Tunnel;
+}
+
+/** The gRPC server for clients. Call `start` and `stop` once each. */
+export class PublicServer {
+  readonly #options: PublicServerOptions;
+  readonly #edge: Edge;
+  readonly #server: RpcServer;
+  readonly #health: Health;
+  readonly #calls: CallPipeline;
+  readonly #reflectionCalls: CallPipeline;
+  readonly #limitCalls: CallStep;
+  readonly #subscribeMemory = new SubscribeMemory();
+  readonly #forwardedRequests = new ForwardedRequestDrain();
+  #forwardedCalls: CallPipeline | undefined;
+  #address: string | undefined;
+
+  constructor(options: PublicServerOptions) {
+    this.#options = options;
+    const { routing, completeness, statistics, diskLimits, connections, logger, audit, limits, metrics, steps = [] } = options;
+    this.#server = options.createServer(publicServerOptions);
+    const edgeMetrics = new EdgeMetrics(metrics);
+    const pingClient = (address: string): number | undefined => this.#server.ping?.(address);
+    this.#edge = { ...routing, completeness, statistics, diskLimits, connections, logger, audit, limits, metrics: edgeMetrics, pingClient };
+    const streams = new Map<string, number>();
+    this.#limitCalls = limitCalls(limits, streams);
+    const loggedIn: CallStep = ({ context }) => this.#server.loggedIn?.(context.caller.address);
+    const listed = new GrpcConnections({ protocol: "grpc", rules: methodTable, registry: connections, clock: routing.clock });
+    this.#server.onConnection((connection) => listed.accept(connection));
+    const login = [...(options.login === undefined ? [] : [options.login, loggedIn]), listed.step];
+    const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...login, decodeRequest, ...steps];
+    this.#server.beforeLargeRequest?.((call) => logInEarly(call, options.login));
+    const unsent = new UnsentAnswers();
+    this.#calls = new CallPipeline(this.#edge, allSteps, { tunnel: options.tunnel, unsent });
+    const server = unsent.measuring(withUndecodedRequests(this.#server));
+    addPublicServices(server, this.#edge, this.#calls, { subscribeMemory: this.#subscribeMemory });
+    addOperationsService(server, this.#edge, this.#calls);
+    addSecurityService(server, this.#edge, this.#calls);
+    addBackupService(server, this.#edge, this.#calls);
+    addAmqpService(server, this.#edge, this.#calls);
+    addMqttService(server, this.#edge, this.#calls);
+    metrics.gauge("quire_feeds", (report) => report(routing.feeds.size, {}));
+    metrics.gauge("quire_feed_bytes", (report) => report(routing.feeds.memory.bytes, {}));
+    metrics.gauge("quire_client_streams", (report) => {
+      for (const [method, count] of streams) report(count, { method });
+    });
+    metrics.gauge("quire_client_connections", (report) => report(this.#server.connections, {}));
+    this.#health = new Health(this.#server, SERVICE_NAMES);
+    this.#reflectionCalls = new CallPipeline(this.#edge, login);
+    addReflection(this.#server, [...SERVICE_NAMES, "grpc.health.v1.Health"], this.#reflectionCalls);
+  }
+
+  /** The bound `host:port`. */
+  get address(): string {
+    assert(this.#address !== undefined, "the server is started");
+    return this.#address;
+  }
+
+  /** The number of open connections. */
+  get connections(): number {
+    return this.#server.connections;
+  }
+
+  /** The size of the messages that wait for slow subscribers. */
+  get subscribeBytes(): number {
+    return this.#subscribeMemory.waitingBytes;
+  }
+
+  /** Whether `grpc.health.v1` reports SERVING. */
+  get isServing(): boolean {
+    return this.#health.isServing;
+  }
+
+  /** The number of open streams of clients. */
+  get streams(): number {
+    return this.#calls.openStreams;
+  }
+
+  /** Calls `closed` when the connection of the caller at `address` is closed. */
+  whenDisconnected(address: string, closed: () => void): void {
+    if (this.#server.whenDisconnected === undefined) closed();
+    else this.#server.whenDisconnected(address, closed);
+  }
+
+  /** @throws QuireError INVALID_SETTING if the address is not available */
+  async start(): Promise<void> {
+    const { listen, readiness } = this.#options;
+    const port = await bindServer(this.#server, listen, "listen");
+    this.#address = `${listen.slice(0, listen.lastIndexOf(":"))}:${port}`;
+    this.#health.follow(readiness);
+  }
+
+  /** Adds the public services to the server for brokers, to which other brokers forward requests. */
+  addForwardedServices(server: Pick<RpcServer, "addService">): void {
+    // A stream has passed the limit of the broker that forwards it. If it counted here too, clients could lock other brokers out.
+    const limitUnary: CallStep = (call) => (call.isStream ? undefined : this.#limitCalls(call));
+    const calls = new CallPipeline(this.#edge, [this.#forwardedRequests.step, limitUnary, acceptForwarded, ...(this.#options.forwardedSteps ?? [])]);
+    this.#forwardedCalls = calls;
+    const edge = { ...this.#edge, metrics: new EdgeMetrics(noOpMetrics) };
+    addPublicServices(server, edge, calls, { subscribeMemory: this.#subscribeMemory, tunnelEdge: this.#edge });
+    addBackupService(server, edge, calls);
+    addPeerServices(server, edge, calls);
+  }
+
+  /**
+   * Refuses new calls and ends the streams. Waits for the unary calls in progress, including forwarded ones, for at most `graceMs`. Then cancels the remaining
+   * calls of clients.
+   */
+  async stop(graceMs: number): Promise<void> {
+    this.#health.drain();
+    this.#calls.closeStreams();
+    this.#reflectionCalls.closeStreams();
+    this.#forwardedCalls?.closeStreams();
+    const { clock } = this.#edge;
+    await Promise.all([this.#forwardedRequests.close(clock, graceMs), stopServer(this.#server, clock, graceMs)]);
+  }
+}
+
+const SERVICE_NAMES = [
+  "quire.v1.ProduceService",
+  "quire.v1.FetchService",
+  "quire.v1.GroupService",
+  "quire.v1.QueueService",
+  "quire.v1.TransactionService",
+  "quire.v1.ClusterService",
+  "quire.v1.AdminService",
+  "quire.v1.OperationsService",
+  "quire.v1.CopyService",
+  "quire.v1.BackupService",
+  "quire.v1.StatisticsService",
+  "quire.v1.SecurityService",
+  "quire.v1.ConnectionService",
+  "quire.v1.AmqpService",
+  "quire.v1.MqttService",
+] as const;

@@ -1,0 +1,106 @@
+/** Converts statistics to messages. */
+import { brokerStateNumber } from "../base/cluster/broker-state.js";
+import type { ReplicaSetId } from "../base/ids.js";
+import type { ClusterView, PartitionInfo } from "../core/cluster/view.js";
+import type { PartitionReport } from "../server/statistics/broker-report.js";
+import type { GroupProgress, StalledAt } from "../server/statistics/group-progress.js";
+import { type Problem, severities } from "../server/statistics/problems/problem.js";
+import type { QueueProgress } from "../server/statistics/queue-progress.js";
+import type { BrokerState, TopicState } from "../server/statistics/snapshot.js";
+import type { Init } from "../wire/messages/messages.js";
+import {
+  type BrokerStatisticsMessage,
+  type GroupStatisticsMessage,
+  type PartitionStatisticsMessage,
+  type ProblemMessage,
+  ProblemSeverityCode,
+  type QueueStatisticsMessage,
+  type StalledPartitionMessage,
+  type TopicStatisticsMessage,
+} from "../wire/messages/statistics-messages.js";
+import type { Edge } from "./edge.js";
+
+const TOPIC_NAMES_MAX = 100;
+
+export const listedTopics = ({ topics }: GroupProgress): readonly string[] => topics.slice(0, TOPIC_NAMES_MAX);
+
+export function brokerMessage({ info, isAlive, report, traffic }: BrokerState): Init<BrokerStatisticsMessage> {
+  const { nodeId, address, listeners } = info;
+  const state = brokerStateNumber(info.state ?? "active");
+  if (report === undefined) return { nodeId, address, listeners, state, alive: isAlive };
+  const { topics: _topics, groups: _groups, kafkaGroups: _kafka, queues: _queues, followers: _followers, refusesRecords: _refuses, ...rest } = report;
+  // Clients get these as problems.
+  const { lacksTls: _tls, lacksLogins: _logins, certificates: _certificates, heldSchedules: _held, suspendedRoutes: _routes, ...reported } = rest;
+  return { ...reported, nodeId, address, listeners, state, alive: isAlive, reported: true, traffic, store: report.store?.counts };
+}
+
+export const problemMessage = (problem: Problem): Init<ProblemMessage> => ({ ...problem, severity: ProblemSeverityCode[severities[problem.kind]] });
+
+export const topicMessage = (state: TopicState): Init<TopicStatisticsMessage> => ({
+  topic: state.topic.name,
+  partitions: state.topic.partitions,
+  replicas: state.topic.replicas,
+  writeQuorum: state.topic.writeQuorum,
+  readQuorum: state.topic.readQuorum,
+  traffic: state.traffic,
+  logBytes: state.ledBytes,
+  diskBytes: state.isSizeKnown ? state.reportedBytes : undefined,
+  tier: state.isReported ? state.tier : undefined,
+  leaderlessPartitions: state.leaderless,
+  underReplicatedPartitions: state.underReplicated,
+});
+
+/** @param report undefined if the leader does not report the partition */
+export function partitionMessage(view: ClusterView, info: PartitionInfo, report: PartitionReport | undefined): Init<PartitionStatisticsMessage> {
+  const nodeIds = info.replicas.map(({ nodeId }) => nodeId);
+  const down = nodeIds.filter((nodeId) => !view.isAlive(nodeId));
+  const known = {
+    partition: info.partition,
+    leaderNodeId: view.leader(info.replicaSetId)?.nodeId ?? 0,
+    replicaNodeIds: nodeIds,
+    targetNodeIds: info.move?.target ?? [],
+    incompleteNodeIds: nodeIds.filter((nodeId) => down.includes(nodeId) || report?.incompleteNodeIds.includes(nodeId)),
+  };
+  if (report === undefined) return known;
+  const { recordsIn, bytesIn, recordsOut, bytesOut, logBytes, logStartOffset, highWatermark } = report;
+  return {
+    ...known,
+    reported: true,
+    traffic: { recordsIn, bytesIn, recordsOut, bytesOut },
+    logBytes,
+    tier: report.tier ?? undefined,
+    logStartOffset,
+    highWatermark,
+  };
+}
+
+export function groupMessage({ view, statistics }: Pick<Edge, "view" | "statistics">, progress: GroupProgress): Init<GroupStatisticsMessage> {
+  const { group, topics, lagRecords, lagMs, recordsPerSecond, stalled } = progress;
+  // The history has no growth for single topics.
+  const isWhole = group.reports.every(({ topic }) => topics.includes(topic));
+  return {
+    group: group.info.name,
+    kafka: group.info.kafka !== undefined,
+    ...(group.info.filter !== undefined && { isFiltered: true }),
+    members: group.info.members.size,
+    topics: listedTopics(progress),
+    lagRecords,
+    lagMs,
+    lagGrowth: isWhole ? statistics.history.lagGrowth(group.info) : undefined,
+    recordsPerSecond,
+    stalled: stalled && stalledMessage(view, stalled, group.info),
+  };
+}
+
+export const queueMessage = ({ info, deadLetterAgeMs: _age, unusedSinceMs: _unused, ...numbers }: QueueProgress): Init<QueueStatisticsMessage> => ({
+  ...numbers,
+  topic: info.topic,
+  group: info.name,
+  paused: info.settings.paused,
+});
+
+function stalledMessage(view: ClusterView, stalled: StalledAt, { owners, members }: GroupProgress["group"]["info"]): Init<StalledPartitionMessage> {
+  const id: ReplicaSetId | undefined = view.partition(stalled)?.replicaSetId;
+  const memberId = id === undefined ? undefined : owners.get(id)?.memberId;
+  return { ...stalled, memberId: memberId ?? "", clientId: members.get(memberId ?? "")?.clientId ?? "" };
+}

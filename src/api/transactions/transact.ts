@@ -1,0 +1,97 @@
+import type { CallContext } from "../../base/call-context.js";
+import { QuireError } from "../../base/errors.js";
+import { queueLimits, transactionLimits } from "../../base/limits.js";
+import { type PartitionAppend, type PartitionRecords, type PlainRecord, partitionRecords, type WrittenRecords } from "../../server/routing/append.js";
+import { checkRecords, encodeBatch, sizeLimitsFor } from "../../server/routing/encode-batch.js";
+import { findTopic } from "../../server/routing/topics.js";
+import type { WholeTransactions } from "../../server/routing/transactions/whole-transactions.js";
+import type { Init } from "../../wire/messages/messages.js";
+import type { TransactRequest, TransactResponse } from "../../wire/messages/transaction-messages.js";
+import { answerByRecord } from "../append-answer.js";
+import type { Edge } from "../edge.js";
+import { count, partitionNumber, refuseField, topicName } from "../validate.js";
+import { checkWholeFlows } from "./check-whole-flows.js";
+import { parseProgress } from "./parse-progress.js";
+
+const TOPICS_MAX = 1_000;
+
+interface Part extends PartitionRecords {
+  readonly topic: string;
+  readonly positions: number[];
+  readonly records: PlainRecord[];
+}
+
+/** Writes records and progress as one transaction. All records of a partition become one batch. */
+export async function transact(edge: Edge, whole: WholeTransactions, request: TransactRequest, context: CallContext): Promise<Init<TransactResponse>> {
+  const nowMs = edge.time.now().latestMs;
+  const progress = parseProgress(request.progress, 0);
+  const total = checkTopics(request, nowMs);
+  if (total + progress.offsets.length + progress.jobs.length === 0)
+    refuseField("topics", "is empty, and there is no progress", "add a record, an offset or a job");
+  edge.transactions.checkEnabled();
+  const parts = await partsOf(edge, request, context);
+  count(parts, "the partitions of topics", 0, transactionLimits.participants - transactionLimits.progressPerRequest);
+  checkWholeFlows(parts, (position) => fieldOf(request, position));
+  const appends = parts.map((part) => appendOf(edge, request, part, nowMs));
+  const written = await whole.run(appends, progress, context);
+  return answerByRecord(
+    parts.map(({ partition, positions }, at) => ({ partition, positions, outcome: written[at] as WrittenRecords })),
+    total,
+  );
+}
+
+/** @throws QuireError RECORD_TOO_LARGE, BATCH_TOO_LARGE */
+function appendOf(edge: Edge, request: TransactRequest, part: Part, nowMs: number): PartitionAppend {
+  const { topic, partition, records } = part;
+  const { recordBytesMax, batchBytesMax: limit } = sizeLimitsFor(edge, topic);
+  const batch = encodeBatch(part, nowMs, recordBytesMax, (position) => fieldOf(request, position));
+  const bytes = batch.body.length;
+  if (bytes <= limit) return { topic, partition, acks: "quorum", batch, records };
+  const message = `the ${records.length} records for ${topic}/${partition} take ${bytes} bytes; the limit is ${limit} (produce.batchBytesMax, or the topic's batch_bytes_max); divide the transaction, or use Produce with RegisterProducer`;
+  throw new QuireError("BATCH_TOO_LARGE", message, { details: { bytes, limit }, fields: [{ field: "topics", description: message }] });
+}
+
+/** `position` counts the records of all items of `topics`. */
+function fieldOf({ topics }: TransactRequest, position: number): string {
+  let first = 0;
+  for (const [i, { records }] of topics.entries()) {
+    if (position < first + records.length) return `topics[${i}].records[${position - first}]`;
+    first += records.length;
+  }
+  return "topics";
+}
+
+/** Returns the number of records. @throws QuireError INVALID_FIELD, INVALID_NAME */
+function checkTopics({ topics }: TransactRequest, nowMs: number): number {
+  count(topics, "topics", 0, TOPICS_MAX);
+  let total = 0;
+  topics.forEach(({ topic, partition, records }, i) => {
+    topicName(topic, `topics[${i}].topic`);
+    if (partition !== undefined) partitionNumber(partition, `topics[${i}].partition`);
+    count(records, `topics[${i}].records`, 1, queueLimits.jobsPerBatch);
+    checkRecords(records, `topics[${i}].records`, nowMs);
+    total += records.length;
+  });
+  if (total > queueLimits.jobsPerBatch)
+    refuseField("topics", `has ${total} records`, `the limit is ${queueLimits.jobsPerBatch}: use Produce with RegisterProducer`);
+  return total;
+}
+
+/** @throws QuireError TOPIC_NOT_FOUND */
+async function partsOf(edge: Edge, { topics }: TransactRequest, context: CallContext): Promise<Part[]> {
+  const parts = new Map<string, Part>();
+  let first = 0;
+  for (const { topic, partition, records } of topics) {
+    await findTopic(edge, topic, context);
+    const divided = partition === undefined ? await partitionRecords(edge, topic, records, context) : [{ partition, positions: [...records.keys()], records }];
+    for (const each of divided) {
+      const key = `${each.partition}/${topic}`;
+      const part = parts.get(key) ?? { topic, partition: each.partition, positions: [], records: [] };
+      parts.set(key, part);
+      for (const position of each.positions) part.positions.push(first + position);
+      for (const record of each.records) part.records.push(record);
+    }
+    first += records.length;
+  }
+  return [...parts.values()];
+}

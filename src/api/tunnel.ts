@@ -1,0 +1,115 @@
+/**
+ * Passes a call on to the broker that its header `quire-broker` names, for clients that know the leaders but can reach only one address. The client keeps its
+ * own sequences, sessions and leases, so it has the same guarantees as on a direct connection, also if this broker dies.
+ */
+
+import { RELAY_LEVEL } from "../base/feature-level.js";
+import { notConnected, relayNotEnabled } from "../base/refusals.js";
+import { isLarge } from "../base/topics/size-limits.js";
+import type { LocalQueues } from "../core/broker/queues/local-queues.js";
+import type { BrokerInfo, ClusterView } from "../core/cluster/view.js";
+import type { ActiveCall } from "../server/listener/grpc/active-call.js";
+import type { ServerStream } from "../server/listener/grpc/server-stream.js";
+import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../wire/broker-streams.js";
+import { DESTINATION_KEY, tunnelHeaders } from "../wire/forwarding.js";
+import type { ProduceRequest } from "../wire/messages/messages.js";
+import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../wire/method.js";
+import { adminService, backupService, fetchService, groupService, produceService, queueService, transactionService } from "../wire/services.js";
+import type { BrokerCalls } from "./broker-calls.js";
+import { tunnelledSubscriptions } from "./connections/tunnelled-subscriptions.js";
+import { type Sized, TunnelledStream } from "./tunnelled-stream.js";
+
+type Method = UnaryMethod<unknown, unknown> | ServerStreamMethod<unknown, unknown> | BidiMethod<unknown, unknown>;
+
+/** The methods whose answer depends on the broker. This broker answers the others itself. */
+const METHODS: ReadonlyMap<string, Method> = new Map(
+  [
+    produceService.Produce,
+    fetchService.Subscribe,
+    groupService.Join,
+    queueService.Work,
+    queueService.WatchJobs,
+    queueService.RenewLeases,
+    transactionService.EndTransactions,
+    adminService.ListTopics,
+    backupService.CapturePartitions,
+    backupService.CaptureJobs,
+    backupService.ExportBatches,
+    backupService.RestoreJobs,
+    backupService.IndexAttachedJobs,
+    backupService.ExportJobDetails,
+    backupService.ImportJobDetails,
+    backupService.ExportHalfMessages,
+    backupService.RestoreHalfMessages,
+  ].map((method) => [method.path, method as unknown as Method]),
+);
+
+const hasLargeBatches = (request: unknown): boolean =>
+  isLarge((request as ProduceRequest).batches.reduce((sum, { batch }) => sum + (batch?.body.length ?? 0), 0));
+
+interface Route {
+  readonly to: BrokerInfo;
+  readonly method: Method;
+}
+
+export interface TunnelOptions {
+  readonly view: Pick<ClusterView, "self" | "featureLevel" | "brokers" | "isAlive">;
+  readonly queues: Pick<LocalQueues, "view">;
+  readonly calls: BrokerCalls;
+  readonly streams: BrokerStreams<BrokerInfo>;
+}
+
+export class Tunnel {
+  readonly #options: TunnelOptions;
+
+  constructor(options: TunnelOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the answer of the other broker, or undefined if the call is for this one. */
+  call(call: ActiveCall): Promise<unknown> | undefined {
+    const route = this.#routeOf(call);
+    return route && this.#options.calls.call(route.to, call.context, route.method as UnaryMethod<unknown, unknown>, call.request as never);
+  }
+
+  /** Connects the stream with the other broker. Returns false if it is for this one. */
+  open(call: ActiveCall, stream: ServerStream<unknown>): boolean {
+    const route = this.#routeOf(call);
+    if (route === undefined) return false;
+    // The other broker applies the quotas, because only it can hold records back without delaying the heartbeats among them.
+    call.quota = undefined;
+    const observer = tunnelledSubscriptions(call, this.#options.queues);
+    const drains = call.method === produceService.Produce.path;
+    const clientLost = call.method === transactionService.EndTransactions.path ? { clientLost: true } : undefined;
+    new TunnelledStream(stream, {
+      open: (events) => this.#openAt(route, call, events),
+      drains,
+      isLarge: drains ? hasLargeBatches : undefined,
+      clientLost,
+      observer,
+    });
+    return true;
+  }
+
+  #openAt({ to, method }: Route, { context: { caller }, headers, request }: ActiveCall, events: BrokerStreamEvents<Sized>): BrokerStream<unknown> {
+    const { streams } = this.#options;
+    const sized = { ...method, responseDeserialize: (bytes: Buffer): Sized => ({ message: method.responseDeserialize(bytes), bytes: bytes.length }) };
+    if (method.requestStream) return streams.open(to, sized as BidiMethod<unknown, Sized>, events, caller, tunnelHeaders(headers));
+    return { ...streams.openServerStream(to, sized as ServerStreamMethod<unknown, Sized>, request as never, events, caller), send() {}, halfClose() {} };
+  }
+
+  /** An unknown address means this broker: it may be that of a load balancer. If the view lags, the refusal makes the client try again. */
+  #routeOf({ method: path, headers }: ActiveCall): Route | undefined {
+    const [address] = headers.get(DESTINATION_KEY);
+    if (address === undefined) return undefined;
+    const { view } = this.#options;
+    const to = view.brokers().find((broker) => broker.address === address);
+    if (to === undefined || to.nodeId === view.self) return undefined;
+    // This broker may be the one that is cut off. It would hold any request until its search for a leader ends, while the client could ask another one.
+    if (!view.isAlive(to.nodeId)) throw notConnected(to.nodeId);
+    const method = METHODS.get(path);
+    if (method === undefined) return undefined;
+    if (view.featureLevel < RELAY_LEVEL) throw relayNotEnabled(view.featureLevel);
+    return { to, method };
+  }
+}

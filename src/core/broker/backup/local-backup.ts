@@ -1,0 +1,161 @@
+import { QuireError } from "../../../base/errors.js";
+import { JOB_FEATURES_LEVEL } from "../../../base/feature-level.js";
+import { backupLimits } from "../../../base/limits.js";
+import { COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.js";
+import { decodeHalfPage, type HalfCapturePage, HalfCaptures } from "../../../protocols/rocketmq/state/half-captures.js";
+import type { LocalHalfMessages } from "../../../protocols/rocketmq/state/local-half-messages.js";
+import type { GroupsView } from "../../cluster/group-info.js";
+import type { ClusterView } from "../../cluster/view.js";
+import type { Replica } from "../../replica/replica-ports.js";
+import { ChunkDirectory } from "../compaction/chunk-directory.js";
+import { copiedPartition } from "../copies/copied-partition.js";
+import type { CopyTarget } from "../copies/copies-port.js";
+import type { RestOptions } from "../copies/read-copy.js";
+import { CopyState } from "../copies/state/copy-state.js";
+import { GroupOffsetTable } from "../group-offsets/group-offset-table.js";
+import { isDeletedGroup } from "../group-offsets/group-owners.js";
+import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
+import { findState } from "../partition/partition-state.js";
+import { ProducerTable } from "../producers/producer-table.js";
+import { FlowState } from "../queues/flows/flow-state.js";
+import type { LocalQueues } from "../queues/local-queues.js";
+import { QueueState } from "../queues/state/queue-state.js";
+import type { FinishedJobs } from "../queues/state/queue-steps.js";
+import type { CursorOptions } from "../read/cursor.js";
+import { earliestOffset } from "../readable-range.js";
+import { TierState } from "../tiers/state/tier-state.js";
+import { OpenTransactions } from "../transactions/participant/open-transactions.js";
+import { type DetailsRead, type ExportedDetails, exportDetails, hasJobDetails } from "./details/export-details.js";
+import { type DetailsWrite, importDetails } from "./details/import-details.js";
+import { type Exported, type ExportRange, exportCarried, exportLog } from "./export-batches.js";
+import { finishedJobs } from "./finished-jobs.js";
+import { type Indexed, indexAttached, takesAttachedJobs } from "./index-attached.js";
+
+export interface BackupOptions extends ConfirmOptions, CursorOptions, RestOptions {
+  readonly view: ClusterView;
+  readonly groups: GroupsView;
+  readonly queues: Pick<LocalQueues, "dispatcher" | "led" | "view">;
+  readonly halfMessages: LocalHalfMessages;
+}
+
+export interface CapturedPartition {
+  readonly startOffset: number;
+  readonly endOffset: number;
+  readonly open: readonly { readonly from: number; readonly to: number }[];
+  readonly groups: readonly { readonly group: string; readonly offset: number }[];
+  readonly hasTransactions: boolean;
+  readonly hasCarriedRecords: boolean;
+  readonly hasHiddenJobs: boolean;
+  readonly hasJobDetails?: boolean;
+  readonly hasNamedProducers?: boolean;
+  readonly halfCapture?: number;
+  readonly attached?: NonNullable<TierState["attached"]> & { readonly readOnly: boolean };
+}
+
+/** Answers backups and restores for the partitions that this broker leads. backup.proto describes the requests. */
+export class LocalBackup {
+  readonly #options: BackupOptions;
+  readonly #halfCaptures: HalfCaptures;
+
+  constructor(options: BackupOptions) {
+    this.#options = options;
+    this.#halfCaptures = new HalfCaptures(options.deadlines);
+  }
+
+  async capture(at: CopyTarget, { withHalfMessages = false } = {}): Promise<CapturedPartition> {
+    const replica = await this.#confirmed(at);
+    const transactions = findState(replica, OpenTransactions);
+    const startOffset = earliestOffset(replica);
+    const isNeeded = ({ from, to }: { from: number; to: number }): boolean => (findState(replica, QueueState)?.nextNeeded(from) ?? to) < to;
+    const hasJobs = (findState(replica, QueueState) ?? findState(replica, FlowState)) !== undefined;
+    const ranges = [...(transactions?.all.values() ?? [])].flatMap((transaction) => transaction.ranges);
+    const halfCapture = withHalfMessages ? this.#halfCaptures.keep(replica) : 0;
+    const attached = findState(replica, TierState)?.attached;
+    const producers = [...(findState(replica, ProducerTable)?.entries() ?? [])];
+    return {
+      ...(producers.some(([id]) => this.#options.view.producerName(id) !== undefined) && { hasNamedProducers: true }),
+      ...(attached && { attached: { ...attached, readOnly: this.#options.view.topic(at.topic)?.isReadOnly === true } }),
+      ...(halfCapture > 0 && { halfCapture }),
+      startOffset,
+      endOffset: replica.highWatermark,
+      open: ranges.map(([from, to]) => ({ from, to })).sort((a, b) => a.from - b.from),
+      groups: [...(findState(replica, GroupOffsetTable)?.entries() ?? [])].flatMap(([group, { offset, generation }]) =>
+        offset === undefined || isDeletedGroup(this.#options.groups, group, generation) ? [] : { group, offset },
+      ),
+      hasTransactions: transactions !== undefined || this.#options.view.topic(COORDINATOR_TOPIC) !== undefined,
+      hasCarriedRecords: isNeeded({ from: 0, to: startOffset }),
+      hasHiddenJobs: findState(replica, ChunkDirectory)?.chunks.some((chunk) => chunk.hiddenBytes > 0 && isNeeded(chunk)) === true,
+      ...(this.#options.view.featureLevel >= JOB_FEATURES_LEVEL && { hasJobDetails: hasJobs && hasJobDetails(this.#options.queues.led(at)) }),
+    };
+  }
+
+  /** The leadership is confirmed for each request, because a replaced leader may lack the marker that has aborted a batch. */
+  async export(at: CopyTarget, range: ExportRange & { readonly carried: boolean }, signal: AbortSignal): Promise<Exported> {
+    const replica = await this.#confirmed(at);
+    return await (range.carried ? exportCarried(this.#options, replica, range) : exportLog(this.#options, at, range, signal));
+  }
+
+  async captureJobs(
+    group: number,
+    partition: number,
+    from: number,
+    choice: { readonly withoutDeadLetters?: boolean } = {},
+  ): Promise<ReturnType<typeof finishedJobs>> {
+    const { queues } = this.#options;
+    const led = queues.dispatcher(group, partition).partition;
+    await confirm(this.#options, led, led.replica);
+    return finishedJobs(queues.dispatcher(group, partition).state, from, led.replica.highWatermark, choice);
+  }
+
+  async restoreJobs(group: number, partition: number, jobs: FinishedJobs): Promise<void> {
+    const { replica, writer } = this.#options.queues.dispatcher(group, partition).partition;
+    const { refused } = await writer.write({ kind: "restore", group, ...jobs, ...(takesAttachedJobs(replica) && { from: earliestOffset(replica) }) });
+    if (refused.length === 0) return;
+    const limit = backupLimits.unfinishedMax;
+    throw new QuireError("INVALID_FIELD", `finished leaves more than ${limit} jobs before offset ${refused[0]} unfinished; send the ranges in rising order`, {
+      details: { field: "finished", limit },
+    });
+  }
+
+  async indexAttached(at: CopyTarget, offset: number, signal: AbortSignal): Promise<Indexed> {
+    await this.#confirmed(at);
+    return await indexAttached(this.#options, this.#options.queues.led(at), offset, signal);
+  }
+
+  async exportDetails(at: CopyTarget, request: DetailsRead): Promise<ExportedDetails> {
+    await this.#confirmed(at);
+    return exportDetails(this.#options.queues.led(at), request);
+  }
+
+  async importDetails(at: CopyTarget, request: DetailsWrite): Promise<void> {
+    const { queues } = this.#options;
+    await this.#confirmed(at);
+    const ids = new Map(queues.view.groupsOf(at.topic).map(({ name, id }) => [name, id]));
+    const dispatchers = request.groups.map((group) => {
+      const id = ids.get(group);
+      if (id !== undefined) return queues.dispatcher(id, at.partition);
+      const message = `this broker knows no queue group ${group} of ${at.topic}; create it, or try again in a moment`;
+      throw new QuireError("NOT_READY", message, { details: { group }, retryAfterMs: 100 });
+    });
+    await importDetails(queues.led(at), dispatchers, request);
+  }
+
+  async exportHalfMessages(at: CopyTarget, capture: number, position: number): Promise<HalfCapturePage> {
+    return this.#halfCaptures.page(await this.#confirmed(at), capture, position);
+  }
+
+  async restoreHalfMessages(at: CopyTarget, { page, number, untilMs }: { page: Buffer; number: number; untilMs: number }): Promise<void> {
+    const { topic, partition } = at;
+    if (!findState(await this.#confirmed(at), CopyState)?.origins.length) {
+      throw new QuireError("NOT_A_COPY", `${topic}/${partition} is not a copy; restore its records first`, { details: { topic, partition } });
+    }
+    const messages = decodeHalfPage(page, partition, this.#options.records).filter(({ storedMs }) => untilMs === 0 || storedMs <= untilMs);
+    await this.#options.halfMessages.at(at).restore(number, messages);
+  }
+
+  async #confirmed(at: CopyTarget): Promise<Replica> {
+    const replica = copiedPartition(this.#options, at);
+    await confirm(this.#options, at, replica);
+    return replica;
+  }
+}

@@ -1,0 +1,10 @@
+import { EntryKind } from "../../../base/records/entry-kind.js";
+import type { PartitionModule } from "../partition/partition-module.js";
+import { ChunkDirectory } from "./chunk-directory.js";
+import { PassState } from "./pass-state.js";
+
+/** `Compactor` manages the partitions that this broker leads, because they share the memory for keys. */
+export const compactionModules: readonly PartitionModule[] = [
+  { entryKinds: [], section: { tag: 11, version: 1 }, stateClass: ChunkDirectory },
+  { entryKinds: [EntryKind.compactionBegin, EntryKind.compactionStep], section: { tag: 12, version: 1 }, stateClass: PassState },
+];

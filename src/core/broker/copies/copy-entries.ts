@@ -1,0 +1,130 @@
+/** Turns a request to write a copy into log entries. */
+
+import { crc32 } from "../../../base/algorithms/crc32.js";
+import { QuireError } from "../../../base/errors.js";
+import { offset } from "../../../base/ids.js";
+import { limits, queueLimits } from "../../../base/limits.js";
+import { checkCopiedLink } from "../../../base/queues/flow-link.js";
+import { QUEUE_NUMBERS } from "../../../base/queues/queue-settings.js";
+import { batchEnd, type CopiedBatch } from "../../../base/records/copied-batch.js";
+import { EntryKind } from "../../../base/records/entry-kind.js";
+import { BodyFormat } from "../../../base/records/frame.js";
+import type { RecordBatchHeader, RecordIndex } from "../../../base/records/record-batch.js";
+import { checkJobFeaturesEnabled } from "../../../base/refusals.js";
+import type { ClusterView, TopicPartition } from "../../cluster/view.js";
+import type { Proposal, Replica } from "../../replica/replica-ports.js";
+import { usesJobFeatures } from "../formats/copied-jobs.js";
+import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "../formats/job-index.js";
+import { encodeTrimEntry } from "../formats/trim-entry.js";
+import { findState } from "../partition/partition-state.js";
+import { UNIQUE_UNTIL_MS_MAX } from "../queues/state/job-ids.js";
+import { QueueState } from "../queues/state/queue-state.js";
+import { earliestOffset } from "../readable-range.js";
+import { AbortedOffsets } from "../transactions/participant/aborted-offsets.js";
+import { checkBatch } from "../write/check-batch.js";
+import type { CopyWrite } from "./copies-port.js";
+import { COPIED_EPOCH } from "./state/copy-state.js";
+
+interface Admission {
+  readonly batchBytesMax: number;
+  readonly view: ClusterView;
+}
+
+const NO_BODY = Buffer.alloc(0);
+const RETRY_FIELDS = ["failuresMax", "retryDelayMsMin", "retryDelayMsMax"] as const;
+const WIDE_GAPS_MAX = 100_000;
+
+/**
+ * Returns the entries for a partition that ends at `end`: the batches, and a gap wherever offsets are left out.
+ *
+ * @throws QuireError as `checkBatch`; INVALID_FIELD for the options of jobs; QUOTA_EXCEEDED, FEATURE_LEVEL_UNSUPPORTED
+ */
+export function copyEntries(request: CopyWrite, replica: Replica, end: number, { batchBytesMax, view }: Admission): Proposal[] {
+  if ((findState(replica, AbortedOffsets)?.wideGaps.all.length ?? 0) >= WIDE_GAPS_MAX) {
+    throw full(request, WIDE_GAPS_MAX, "long ranges of unused offsets; trim the partition");
+  }
+  const entries: Proposal[] = [];
+  let next = end;
+  const skipTo = (to: number): void => {
+    if (to > next) entries.push({ kind: EntryKind.gap, offsetSpan: to - next, body: NO_BODY });
+    next = to;
+  };
+  if (request.logStartOffset > end && earliestOffset(replica) === end) {
+    skipTo(request.logStartOffset);
+    entries.push({ kind: EntryKind.trim, body: encodeTrimEntry(offset(next)) });
+  }
+  for (const batch of request.batches) {
+    skipTo(batch.baseOffset);
+    const header = checkedHeader(batch, batchBytesMax);
+    const kind = batch.hidden === true ? EntryKind.gap : EntryKind.records;
+    entries.push({ kind, bodyFormat: BodyFormat.quireRecords, batch: header, recordIndex: recordIndexOf(request, batch, replica, view), body: batch.records });
+    next = batchEnd(batch);
+  }
+  skipTo(request.endOffset);
+  return entries;
+}
+
+/** The ids of producers mean nothing in another cluster, so a copied batch has none. */
+function checkedHeader(batch: CopiedBatch, batchBytesMax: number): RecordBatchHeader {
+  const { recordCount, compression, baseTimestampMs, maxTimestampMs, priority, uncompressedBytes, records: body } = batch;
+  const header = checkBatch(
+    {
+      recordCount,
+      compression,
+      baseTimestampMs,
+      maxTimestampMs,
+      producerId: 0,
+      producerEpoch: 0,
+      baseSequence: 0,
+      priority,
+      crc32: batch.crc32,
+      uncompressedBytes,
+      body,
+    },
+    // The source has accepted these records, perhaps compressed or under other limits, so only the size of the batch counts.
+    { recordBytesMax: batchBytesMax, batchBytesMax },
+  );
+  return Object.assign(header, { producerEpoch: COPIED_EPOCH });
+}
+
+/** Checks the options of jobs and encodes them again, because a replica stops if it cannot apply them. The id of a schedule is left out like that of a producer. */
+export function recordIndexOf(request: TopicPartition, batch: CopiedBatch, replica: Replica, view: ClusterView): RecordIndex | undefined {
+  if (batch.jobs.length === 0) return undefined;
+  // The groups of a copy have other ids and are at other points. They learn of skipped unique jobs from the progress of their source.
+  const given = checkedJobs(batch).map((job) => (job.idMode ? { ...job, skippedBy: undefined, rivals: undefined } : job));
+  if (given.length === 0) return undefined;
+  if (given.some(usesJobFeatures)) checkJobFeaturesEnabled(view);
+  const state = findState(replica, QueueState);
+  if ((state?.marks.offsets.size ?? 0) - (state?.flowEntries.backloggedJobs ?? 0) >= queueLimits.marksPerPartition && given.some(({ dueMs }) => dueMs !== 0)) {
+    throw full(request, queueLimits.marksPerPartition, "delayed records; wait until some are finished or expired");
+  }
+  // Without workers, a copy may keep more job ids than its source. To lose further ids is better than to stop the copy.
+  const hasRoomForIds = (state?.jobIds.size ?? 0) < queueLimits.jobIdsPerPartition;
+  const bytes = encodeJobIndex({ occurrence: undefined, jobs: hasRoomForIds ? given : given.map((job) => ({ ...job, jobId: "" })) });
+  return { bytes, crc32: crc32(bytes) };
+}
+
+function checkedJobs({ jobs: bytes, recordCount, baseOffset }: CopiedBatch): readonly IndexedJob[] {
+  const isValid = ({ position, priority, dueMs, expiresMs, uniqueUntilMs, jobId, replaces = [], retries }: IndexedJob): boolean =>
+    position < recordCount &&
+    replaces.every((earlier) => earlier < baseOffset + position) &&
+    RETRY_FIELDS.every((name) => (retries?.[name] ?? 0) <= QUEUE_NUMBERS[name].max) &&
+    priority <= queueLimits.priority &&
+    Math.max(dueMs, expiresMs) <= limits.timestampMsMax &&
+    uniqueUntilMs <= UNIQUE_UNTIL_MS_MAX &&
+    Buffer.byteLength(jobId) <= queueLimits.nameBytes;
+  let problem = "a job has a position or an option that is out of range";
+  try {
+    const { jobs } = decodeJobIndex(bytes);
+    for (const { flow } of jobs) if (flow !== undefined) checkCopiedLink(flow);
+    if (jobs.every(isValid)) return jobs;
+  } catch (thrown) {
+    if (!(thrown instanceof QuireError) || thrown.reason === "UNSUPPORTED") throw thrown;
+    problem = thrown.reason === "LOG_CORRUPT" ? "they cannot be decoded" : thrown.message;
+  }
+  const description = `of the batch at offset ${baseOffset} are invalid: ${problem}; pass the bytes from ReadCopy unchanged`;
+  throw new QuireError("INVALID_FIELD", `the jobs ${description}`, { fields: [{ field: "batches.jobs", description }] });
+}
+
+const full = ({ topic, partition }: TopicPartition, limit: number, what: string): QuireError =>
+  new QuireError("QUOTA_EXCEEDED", `${topic}/${partition} has reached its limit of ${limit} ${what}`, { details: { limit }, retryAfterMs: 1_000 });

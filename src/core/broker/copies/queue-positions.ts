@@ -1,0 +1,44 @@
+/** The positions, finished jobs and held dead letters of queue groups in a copy. */
+
+import { QuireError } from "../../../base/errors.js";
+import type { QueuePosition } from "../../../base/records/copied-batch.js";
+import { EntryKind } from "../../../base/records/entry-kind.js";
+import type { QueueGroupInfo } from "../../cluster/queue-info.js";
+import type { Proposal, Replica } from "../../replica/replica-ports.js";
+import { findState } from "../partition/partition-state.js";
+import { QueueState } from "../queues/state/queue-state.js";
+import { DEAD_REASONS, encodeSteps, type QueueStep } from "../queues/state/queue-steps.js";
+import { readableOffset } from "../readable-range.js";
+
+/** Returns the first unfinished offset of each group that has begun in the partition. */
+export function queuePositionsOf(replica: Replica, groups: readonly QueueGroupInfo[]): QueuePosition[] {
+  const states = findState(replica, QueueState)?.groups;
+  return groups.flatMap(({ id, name }) => {
+    const state = states?.get(id);
+    return state === undefined ? [] : { group: name, offset: Math.min(state.nextUnfinished(0), readableOffset(replica)) };
+  });
+}
+
+/**
+ * Returns the entry that moves groups forward to their positions, or none if it would change nothing.
+ *
+ * @throws QuireError NOT_READY if a new group has not begun in the partition yet
+ */
+export function queuePositionEntries(replica: Replica, groups: readonly QueueGroupInfo[], positions: readonly QueuePosition[]): Proposal[] {
+  const states = findState(replica, QueueState)?.groups;
+  const steps = positions.flatMap(({ group: name, offset, finished = [], held = [], retried = [], freed = [] }): QueueStep[] => {
+    const id = groups.find((group) => group.name === name)?.id;
+    if (id === undefined) return [];
+    const state = states?.get(id);
+    if (state === undefined)
+      throw new QuireError("NOT_READY", `queue group ${name} is just beginning; try again in a moment`, { details: { group: name }, retryAfterMs: 20 });
+    if (!state.isUnworked) return [];
+    const own: QueueStep[] = [];
+    const letters = held.map((letter) => ({ ...letter, reason: DEAD_REASONS.find((known) => known === letter.reason) }));
+    if (held.length + retried.length + freed.length > 0) own.push({ kind: "follow-dead", group: id, held: letters, retried, freed });
+    if (state.nextUnfinished(0) < offset || finished.length > 0)
+      own.push({ kind: "follow", group: id, before: offset, ...(finished.length > 0 && { offsets: finished }) });
+    return own;
+  });
+  return steps.length === 0 ? [] : [{ kind: EntryKind.queueSteps, body: encodeSteps(steps) }];
+}

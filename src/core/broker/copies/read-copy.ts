@@ -1,0 +1,135 @@
+import { crc32 } from "../../../base/algorithms/crc32.js";
+import { QuireError } from "../../../base/errors.js";
+import { offset } from "../../../base/ids.js";
+import { limits } from "../../../base/limits.js";
+import type { Clock } from "../../../base/ports.js";
+import { type CopiedBatch, copyLimits } from "../../../base/records/copied-batch.js";
+import { EntryKind } from "../../../base/records/entry-kind.js";
+import { endOffsetOf, type Frame } from "../../../base/records/frame.js";
+import { Compression } from "../../../base/records/record-batch.js";
+import type { ClusterView } from "../../cluster/view.js";
+import type { Replica } from "../../replica/replica-ports.js";
+import type { FetchResult } from "../data-plane-port.js";
+import { decodeJobIndex, encodeJobIndex } from "../formats/job-index.js";
+import { jobIndexOf } from "../formats/merged-index.js";
+import type { RecordCodec } from "../formats/record-codec.js";
+import { findState } from "../partition/partition-state.js";
+import type { LocalQueues } from "../queues/local-queues.js";
+import { type FetchOptions, fetch } from "../read/fetch.js";
+import { compactedOffset, earliestOffset, readableOffset } from "../readable-range.js";
+import { copiedPartition } from "./copied-partition.js";
+import type { CopyRead, CopyReadResult } from "./copies-port.js";
+import { queuePositionsOf } from "./queue-positions.js";
+import { CopyState } from "./state/copy-state.js";
+
+export interface ReadCopyOptions {
+  readonly view: ClusterView;
+  readonly fetch: FetchOptions;
+  readonly records: RecordCodec;
+  readonly queues: Pick<LocalQueues, "view">;
+}
+
+/** A copy has only batches of Quire's format, which every release can store and read. */
+export const AS_COPY = { kafkaCompressions: 0, isCopy: true } as const;
+
+const NO_JOBS = Buffer.alloc(0);
+
+/** Returns committed batches from exactly the requested offset on, or from the log start offset if that is higher. */
+export async function readCopy(options: ReadCopyOptions, request: CopyRead, signal: AbortSignal): Promise<CopyReadResult> {
+  const served = (): Replica => copiedPartition({ view: options.view, partitions: options.fetch.partitions }, request);
+  const { from, fetched } = await fetchRetained(options, served, request, signal);
+  // The topic may have been replaced during the wait.
+  const replica = served();
+  const state = {
+    logStartOffset: fetched.logStartOffset,
+    endOffset: fetched.readableOffset,
+    compactedOffset: compactedOffset(replica),
+    origins: findState(replica, CopyState)?.origins ?? [],
+    queuePositions: request.withQueuePositions ? queuePositionsOf(replica, options.queues.view.groupsOf(request.topic)) : [],
+  };
+  if (request.maxBytes === 0) return { ...state, batches: [], nextOffset: from };
+  const [first] = fetched.frames;
+  if (first === undefined || first.baseOffset >= from) return { ...state, batches: fetched.frames.map(copiedBatch), nextOffset: fetched.nextOffset };
+  const rest = await restOf({ records: options.records, clock: options.fetch.clock }, first, from);
+  return { ...state, batches: [rest], nextOffset: from + rest.recordCount };
+}
+
+/** Fetches from the first offset that retention has left, even if retention moves on meanwhile. */
+async function fetchRetained(
+  options: ReadCopyOptions,
+  served: () => Replica,
+  { topic, partition, offset: wanted, maxBytes, maxWaitMs, withHidden = false }: CopyRead,
+  signal: AbortSignal,
+): Promise<{ from: number; fetched: Omit<FetchResult, "leader"> }> {
+  for (;;) {
+    const replica = served();
+    const logStartOffset = earliestOffset(replica);
+    const from = offset(Math.max(wanted, logStartOffset));
+    const end = readableOffset(replica);
+    // A request without batches needs no read from the disk.
+    if (maxBytes === 0 && end > wanted) return { from, fetched: { frames: [], readableOffset: end, logStartOffset, nextOffset: from } };
+    const request = {
+      topic,
+      partition,
+      offset: from,
+      bytesMax: Math.max(1, maxBytes),
+      bytesMin: 1,
+      waitMsMax: from > wanted ? 0 : maxWaitMs,
+      endsWithProgress: true,
+      withHidden,
+      ...AS_COPY,
+    };
+    try {
+      return { from, fetched: await fetch(options.fetch, request, signal) };
+    } catch (thrown) {
+      if (!(thrown instanceof QuireError && thrown.reason === "OFFSET_OUT_OF_RANGE" && from < earliestOffset(served()))) throw thrown;
+    }
+  }
+}
+
+export const copiedBatch = ({ kind, baseOffset, batch, body, recordIndex }: Frame): CopiedBatch => ({
+  baseOffset,
+  recordCount: batch.recordCount,
+  baseTimestampMs: batch.baseTimestampMs,
+  maxTimestampMs: batch.maxTimestampMs,
+  compression: batch.compression,
+  uncompressedBytes: batch.uncompressedBytes,
+  priority: batch.priority,
+  crc32: batch.crc32,
+  records: body,
+  jobs: jobIndexOf({ recordIndex }) ?? NO_JOBS,
+  hidden: kind === EntryKind.gap || undefined,
+});
+
+export interface RestOptions {
+  readonly records: RecordCodec;
+  readonly clock: Clock;
+}
+
+/** Returns the records of a batch from an offset on. If they are too large for one batch, the next read gets the others. */
+export async function restOf({ records: codec, clock }: RestOptions, frame: Frame, from: number): Promise<CopiedBatch> {
+  const body = frame.batch.compression === Compression.none ? frame.body : await codec.uncompress(frame);
+  const { ends } = await codec.layoutInSlices(body, frame.batch.recordCount, () => new Promise((resolve) => clock.soon(resolve)), limits.largeBatchBytes);
+  const first = from - frame.baseOffset;
+  const start = ends[first - 1] as number;
+  let recordCount = 1;
+  while (from + recordCount < endOffsetOf(frame) && (ends[first + recordCount] as number) - start <= copyLimits.readBytes) recordCount += 1;
+  const plain = body.subarray(start, ends[first + recordCount - 1]);
+  // One record of a compressed batch can be larger than any batch.
+  const isCompressed = frame.batch.compression !== Compression.none && plain.length > copyLimits.readBytes;
+  const records = isCompressed ? await codec.gzip(plain) : plain;
+  const index = jobIndexOf(frame);
+  const jobs = (index === undefined ? [] : decodeJobIndex(index).jobs)
+    .filter(({ position }) => position >= first && position < first + recordCount)
+    .map((job) => ({ ...job, position: job.position - first }));
+  return {
+    ...copiedBatch(frame),
+    baseOffset: from,
+    recordCount,
+    compression: isCompressed ? Compression.gzip : Compression.none,
+    uncompressedBytes: plain.length,
+    crc32: crc32(records),
+    records,
+    jobs: jobs.length === 0 ? NO_JOBS : encodeJobIndex({ occurrence: undefined, jobs }),
+  };
+}

@@ -1,0 +1,144 @@
+import { QuireError } from "../../../base/errors.js";
+import { WHOLE_FLOWS_LEVEL } from "../../../base/feature-level.js";
+import { logIndex, offset, term } from "../../../base/ids.js";
+import { limits } from "../../../base/limits.js";
+import { RESTORE_ORIGIN_PREFIX } from "../../../base/records/copied-batch.js";
+import { EntryKind } from "../../../base/records/entry-kind.js";
+import { FRAME_HEADER_BYTES_MAX } from "../../../base/records/frame-codec.js";
+import { mayHaveLargeRecords } from "../../../base/topics/size-limits.js";
+import type { ClusterView } from "../../cluster/view.js";
+import type { Proposal, Replica } from "../../replica/replica-ports.js";
+import { confirm } from "../partition/confirm-read.js";
+import { findState } from "../partition/partition-state.js";
+import type { LocalQueues } from "../queues/local-queues.js";
+import { QueueState } from "../queues/state/queue-state.js";
+import { encodeSteps } from "../queues/state/queue-steps.js";
+import { earliestOffset, readableOffset } from "../readable-range.js";
+import { trim } from "../retention/trim.js";
+import { TierState } from "../tiers/state/tier-state.js";
+import { checkRoom } from "../write/check-room.js";
+import type { ProduceOptions } from "../write/produce.js";
+import { copiedPartition } from "./copied-partition.js";
+import type { CopyWrite, CopyWriteResult } from "./copies-port.js";
+import { copyEntries } from "./copy-entries.js";
+import { proposeInRow } from "./propose-in-row.js";
+import { queuePositionEntries } from "./queue-positions.js";
+import { adoptionOf, CopyState, encodeOrigins, MILESTONE_MARK } from "./state/copy-state.js";
+
+export interface WriteCopyOptions extends ProduceOptions {
+  readonly view: ClusterView;
+  readonly queues: ProduceOptions["queues"] & Pick<LocalQueues, "view" | "beforeRetention">;
+}
+
+/**
+ * Appends batches at their offsets if the log ends where the request expects it. The check and the first proposal happen without a wait between them, so no
+ * other entry can take one of the offsets.
+ */
+export async function writeCopy(options: WriteCopyOptions, request: CopyWrite, timeoutMs: number): Promise<CopyWriteResult> {
+  const { expectedEndOffset, origins, milestone = "" } = request;
+  let replica = copiedPartition(options, request);
+  const first = firstOrigins(replica, origins);
+  if (first.length > 0) {
+    await append(options, request, { replica, entries: [{ kind: EntryKind.origins, body: encodeOrigins(first) }], timeoutMs });
+    replica = copiedPartition(options, request);
+  }
+  checkOrigin(request, replica);
+  const end = replica.log.endOffset;
+  if (expectedEndOffset !== undefined && expectedEndOffset !== end) {
+    // A leader that was replaced without noticing would name an old end.
+    await confirm(options, request, replica);
+    throw endMismatch(request, end);
+  }
+  const batchBytesMax = mayHaveLargeRecords(options.partitions.serving(request).topic.settings) ? limits.largeBatchBytes : options.batchBytesMax;
+  const copies = expectedEndOffset === undefined ? [] : copyEntries(request, replica, end, { batchBytesMax, view: options.view });
+  const entries = [
+    ...(copies.length > 0 ? backlogEntries(options, request, replica) : []),
+    ...copies,
+    ...queuePositionEntries(replica, options.queues.view.groupsOf(request.topic), request.queuePositions),
+  ];
+  if (findState(replica, CopyState)?.takes(milestone) === true) entries.push({ kind: EntryKind.origins, body: encodeOrigins([MILESTONE_MARK, milestone]) });
+  if (entries.length > 0) await append(options, request, { replica, entries, timeoutMs });
+  else await confirm(options, request, replica);
+  if (request.expireBefore > earliestOffset(replica)) await expire(options, request, timeoutMs);
+  if (copies.length > 0) return { endOffset: request.endOffset, logStartOffset: earliestOffset(replica) };
+  checkOrigin(request, replica);
+  return { endOffset: replica.highWatermark, logStartOffset: earliestOffset(replica) };
+}
+
+/** A mirror needs no backlog of flows, because it imports every job that its source still needs. */
+function backlogEntries({ view }: WriteCopyOptions, { batches }: CopyWrite, replica: Replica): Proposal[] {
+  if (view.featureLevel < WHOLE_FLOWS_LEVEL || findState(replica, QueueState)?.flowEntries.backlog !== undefined) return [];
+  const isRestore = findState(replica, CopyState)?.origins[0]?.startsWith(RESTORE_ORIGIN_PREFIX) === true;
+  return isRestore && batches.some(({ jobs }) => jobs.length > 0) ? [{ kind: EntryKind.queueSteps, body: encodeSteps([{ kind: "flow-backlog" }]) }] : [];
+}
+
+/** Returns the texts of the entry that begins a copy, or none. Only a restore may continue attached records. */
+function firstOrigins(replica: Replica, origins: readonly string[]): readonly string[] {
+  const [[origin = ""], end] = [origins, replica.highWatermark];
+  if ((findState(replica, CopyState)?.origins.length ?? 0) > 0) return [];
+  if (end === 0) return origins;
+  return origin.startsWith(RESTORE_ORIGIN_PREFIX) && findState(replica, TierState)?.attached?.endOffset === end ? adoptionOf(origin, end) : [];
+}
+
+/** Treats the records before `expireBefore` like an expired segment. Its size is 0, so that the needed records are carried however many they are. */
+async function expire(options: WriteCopyOptions, request: CopyWrite, timeoutMs: number): Promise<void> {
+  const { partitions, deadlines, queues } = options;
+  const replica = copiedPartition(options, request);
+  const endOffset = offset(Math.min(request.expireBefore, readableOffset(replica)));
+  const before = await queues.beforeRetention(replica, [{ last: { index: logIndex(0), term: term(0) }, endOffset, bytes: 0, endedMs: 0 }]);
+  await trim({ partitions, deadlines, timeoutMs }, request, before);
+}
+
+/** @throws QuireError NOT_A_COPY */
+function checkOrigin({ topic, partition, origins: [wanted] }: CopyWrite, replica: Replica): void {
+  if (wanted === undefined) return;
+  const { origins: [origin = ""] = [], copiedEnd = 0 } = findState(replica, CopyState) ?? {};
+  const endOffset = replica.highWatermark;
+  if (origin === wanted && copiedEnd === endOffset) return;
+  const problem =
+    origin === wanted
+      ? `was a copy up to offset ${copiedEnd}, where a producer has written to it`
+      : origin === ""
+        ? `has records of its own, up to offset ${endOffset}`
+        : `is a copy of the topic with the id ${origin}, not ${wanted}`;
+  throw new QuireError("NOT_A_COPY", `${topic}/${partition} ${problem}; copy into another topic, or delete this one`, {
+    details: { topic, partition, origin, copiedEndOffset: copiedEnd, endOffset },
+  });
+}
+
+const endMismatch = ({ topic, partition, expectedEndOffset }: CopyWrite, endOffset: number): QuireError =>
+  new QuireError(
+    "END_OFFSET_MISMATCH",
+    `${topic}/${partition} ends at offset ${endOffset}, not at ${expectedEndOffset}; nothing was written; continue from its end`,
+    {
+      details: { topic, partition, endOffset },
+    },
+  );
+
+interface Append {
+  readonly replica: Replica;
+  readonly entries: readonly Proposal[];
+  readonly timeoutMs: number;
+}
+
+/** Proposes entries in a row, and resolves when all are applied. */
+function append(options: WriteCopyOptions, at: CopyWrite, { replica, entries, timeoutMs }: Append): Promise<void> {
+  const { topic, partition } = at;
+  const bytes = entries.reduce((sum, { body, recordIndex }) => sum + FRAME_HEADER_BYTES_MAX + body.length + (recordIndex?.bytes.length ?? 0), 0);
+  checkRoom(options, at, bytes, replica);
+  options.inflight.take(bytes);
+  const unknown = (why: string): QuireError =>
+    new QuireError("WRITE_OUTCOME_UNKNOWN", `the copy to ${topic}/${partition} ${why}; a part of it may be written, and sending it again does no harm`, {
+      details: { topic, partition, timeoutMs },
+    });
+  return options.deadlines.within<void>(
+    timeoutMs,
+    () => unknown(`was not confirmed within ${timeoutMs} ms`),
+    (resolve, reject) =>
+      proposeInRow(options, replica, entries, (failure, isPartial) => {
+        options.inflight.give(bytes);
+        if (failure === undefined) resolve();
+        else reject(isPartial ? unknown(`was interrupted (${failure.message})`) : options.partitions.explain(at, failure));
+      }),
+  );
+}

@@ -1,0 +1,278 @@
+import { QuireError } from "../../base/errors.js";
+import { type NodeId, type Offset, type ReplicaSetId, type Term, offset as toOffset } from "../../base/ids.js";
+import { type Metrics, noOpMetrics } from "../../base/ports.js";
+import { defaultKafkaGroupSettings, type KafkaGroupSettings } from "../../protocols/kafka/state/groups/kafka-groups-port.js";
+import { LocalKafkaGroups } from "../../protocols/kafka/state/groups/local-kafka-groups.js";
+import type { LocalRetained } from "../../protocols/mqtt/state/retained/local-retained.js";
+import { LocalHalfMessages } from "../../protocols/rocketmq/state/local-half-messages.js";
+import type { TopicPartition } from "../cluster/view.js";
+import type { Replica } from "../replica/replica-ports.js";
+import type { SegmentInfo } from "../storage/log.js";
+import { LocalBackup } from "./backup/local-backup.js";
+import { ChunkCache } from "./compaction/chunk-cache.js";
+import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "./copies/copies-port.js";
+import { type ReadCopyOptions, readCopy } from "./copies/read-copy.js";
+import { type WriteCopyOptions, writeCopy } from "./copies/write-copy.js";
+import type {
+  ConfirmedRange,
+  DataPlane,
+  FetchRequest,
+  FetchResult,
+  MultiFetcher,
+  PartitionReader,
+  Position,
+  ProduceRequest,
+  ProduceResult,
+  ReadTarget,
+  TimeFrom,
+} from "./data-plane-port.js";
+import { RecordTimes } from "./formats/record-times.js";
+import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "./group-offsets/group-offsets-port.js";
+import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.js";
+import { installedModules } from "./installed-modules.js";
+import { BatchMergers } from "./merge/batch-merger.js";
+import { type ConfirmOptions, withConfirmedRange } from "./partition/confirm-read.js";
+import { Deadlines } from "./partition/deadlines.js";
+import { ModuleLeaderships } from "./partition/module-leaderships.js";
+import type { ModuleServices } from "./partition/partition-module.js";
+import { TrafficCounters } from "./partition/partition-traffic.js";
+import { PartitionWatch } from "./partition/partition-watch.js";
+import { ServedPartitions } from "./partition/served-partitions.js";
+import { RefusedBatches } from "./producers/refused-batches.js";
+import { LocalQueues, type LocalQueuesOptions } from "./queues/local-queues.js";
+import type { QueueOptions } from "./queues/queue-services.js";
+import { Cursor } from "./read/cursor.js";
+import { type FetchOptions, fetch } from "./read/fetch.js";
+import { KafkaConversions } from "./read/kafka-conversions.js";
+import { confirmedRange, type ListedOffset, type ListOptions, listOffset } from "./read/list-offsets.js";
+import { LocalReader } from "./read/local-reader.js";
+import { LocalMultiFetcher } from "./read/multi-fetcher.js";
+import { ReadMetrics } from "./read/read-metrics.js";
+import { ReadPace } from "./read/read-pace.js";
+import { RecordSelector } from "./read/record-selector.js";
+import { proposeTrim, trim, untilMarked } from "./retention/trim.js";
+import { LocalTransactions } from "./transactions/local-transactions.js";
+import type { TransactionOptions } from "./transactions/transaction-services.js";
+import { AppendTimes } from "./write/append-times.js";
+import { checkRoom } from "./write/check-room.js";
+import { InflightBytes } from "./write/inflight-bytes.js";
+import type { ProduceOptions } from "./write/produce.js";
+import type { ProduceAdmission } from "./write/produce-admission.js";
+import { produceInTransaction } from "./write/produce-in-transaction.js";
+
+export interface DataPlaneOptions extends ModuleServices, QueueOptions, TransactionOptions {
+  readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
+  /** Returns whether this broker's disk has room for this many more bytes, and reserves them if so. Called for every new batch, so it must be cheap. */
+  readonly hasRoom: (bytes: number) => boolean;
+  readonly hasRoomAt: (broker: NodeId) => boolean;
+  readonly onCommitted?: ProduceOptions["onCommitted"];
+  readonly recordBytesMax: number;
+  readonly batchBytesMax: number;
+  /** The limit for the total size of the batches that are being written. At this size, new batches are refused. */
+  readonly inflightBytesMax: number;
+  /** The maximum number of fetches that wait for records at the same time. */
+  readonly fetchWaitersMax: number;
+  readonly metrics: Metrics;
+  readonly strictMqttMessages?: boolean;
+  readonly kafkaGroupSettings?: KafkaGroupSettings;
+}
+
+/** The time limit for a trim, for the commit of a group offset, and for the confirmation that this broker still leads. */
+const CONFIRM_MS_MAX = 10_000;
+
+/** Writes and reads the partitions that this broker leads. */
+export class LocalDataPlane implements DataPlane {
+  readonly selector: RecordSelector;
+  readonly leaderships: ModuleLeaderships;
+  readonly queues: LocalQueues;
+  readonly transactions: LocalTransactions;
+  readonly backup: LocalBackup;
+  readonly halfMessages: LocalHalfMessages;
+  readonly kafkaGroups: LocalKafkaGroups;
+  readonly retained: LocalRetained;
+  readonly traffic = new TrafficCounters();
+  readonly pace: ReadPace;
+  readonly partitions: ServedPartitions;
+  readonly #watch: PartitionWatch;
+  readonly #deadlines: Deadlines;
+  readonly #inflight: InflightBytes;
+  readonly #produce: ProduceOptions;
+  readonly #appendTimes: AppendTimes;
+  readonly #fetch: FetchOptions;
+  readonly #readCopy: ReadCopyOptions;
+  readonly #writeCopy: WriteCopyOptions;
+  readonly #groupOffsets: LocalGroupOffsets;
+  readonly #list: ListOptions;
+  readonly #confirm: ConfirmOptions;
+
+  constructor(options: DataPlaneOptions) {
+    const { view, replicaOf, clock, hasRoom, hasRoomAt, recordBytesMax, batchBytesMax, inflightBytesMax, fetchWaitersMax, groups, metrics } = options;
+    this.leaderships = new ModuleLeaderships(options, installedModules);
+    this.partitions = new ServedPartitions(view, replicaOf);
+    this.#watch = new PartitionWatch(view, replicaOf);
+    this.#deadlines = new Deadlines(clock);
+    this.pace = new ReadPace(clock);
+    this.#inflight = new InflightBytes(inflightBytesMax, clock);
+    this.#confirm = { partitions: this.partitions, deadlines: this.#deadlines, confirmMsMax: CONFIRM_MS_MAX };
+    this.#list = { ...this.#confirm, times: new RecordTimes(options.records, clock) };
+    const logger = options.logger.child({ part: "queues" });
+    const chunks = new ChunkCache(options.records);
+    const mergers = new BatchMergers(options.records, clock, this.#deadlines);
+    const ownRecords: Pick<LocalQueuesOptions, "checkRoom" | "proposeWaiting"> = {
+      checkRoom: (at, bytes, replica) => checkRoom(this.#produce, at, bytes, replica),
+      proposeWaiting: (replica) => void mergers.of(replica).flush(),
+    };
+    this.queues = new LocalQueues({
+      ...options,
+      chunks,
+      logger,
+      partitions: this.partitions,
+      deadlines: this.#deadlines,
+      traffic: this.traffic,
+      ...ownRecords,
+    });
+    const shared = { ...this.#confirm, watch: this.#watch, clock, pace: this.pace, leaderships: this.leaderships, traffic: this.traffic };
+    this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups });
+    this.transactions = new LocalTransactions({ ...options, ...this.#confirm, groupOffsets: this.#groupOffsets, queues: this.queues });
+    this.kafkaGroups = new LocalKafkaGroups({ ...options, ...this.#confirm, settings: options.kafkaGroupSettings ?? defaultKafkaGroupSettings });
+    const mqtt = { strictMqttMessages: options.strictMqttMessages ?? true, time: options.time };
+    const modules = { queues: this.queues, transactions: this.transactions, refusedBatches: new RefusedBatches(clock), mergers };
+    const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
+    const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
+    const onCommitted = (bytes: number, tookMs: number): void => {
+      commitSeconds.record(tookMs / 1_000);
+      this.pace.committed(bytes, tookMs);
+      options.onCommitted?.(bytes, tookMs);
+    };
+    this.#produce = {
+      ...shared,
+      ...room,
+      ...modules,
+      ...mqtt,
+      view,
+      inflight: this.#inflight,
+      recordBytesMax,
+      batchBytesMax,
+      onCommitted,
+      records: options.records,
+    };
+    this.selector = new RecordSelector(options.records, clock);
+    const caches = { chunks, conversions: new KafkaConversions(options.records, clock), selector: this.selector };
+    this.#fetch = { ...shared, ...caches, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
+    this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
+    this.#writeCopy = { ...this.#produce, view, queues: this.queues };
+    this.halfMessages = new LocalHalfMessages({ ...options, ...shared, ...ownRecords });
+    this.backup = new LocalBackup({ ...this.#fetch, records: options.records, view, groups, queues: this.queues, halfMessages: this.halfMessages });
+    const uncounted = { ...this.#fetch, reads: new ReadMetrics({ ...options, metrics: noOpMetrics }) };
+    this.#appendTimes = new AppendTimes(this.#produce, {
+      records: options.records,
+      time: options.time,
+      fetch: (request) => fetch({ ...uncounted, traffic: new TrafficCounters() }, request, new AbortController().signal),
+    });
+    this.retained = {
+      ...this.#confirm,
+      records: options.records,
+      clock,
+      time: options.time,
+      cursor: (at, position) => new Cursor({ ...uncounted, traffic: new TrafficCounters() }, at, position),
+      checkRoom: ownRecords.checkRoom,
+      cutLog: (at) => this.completeSegment(at),
+    };
+  }
+
+  get inflightBytes(): number {
+    return this.#inflight.bytes;
+  }
+
+  get inflightBytesMax(): number {
+    return this.#inflight.max;
+  }
+
+  onDrain(run: () => void): () => void {
+    return this.#inflight.onDrain(run);
+  }
+
+  get largeAdmission(): ProduceAdmission {
+    const { large } = this.#inflight;
+    return { inflightBytes: large.bytes, inflightBytesMax: large.max, onDrain: (run) => large.onDrain(run) };
+  }
+
+  produce(request: ProduceRequest, done: (outcome: ProduceResult | Error) => void): Term | undefined {
+    return this.#appendTimes.produce(request, done);
+  }
+
+  produceInTransaction(request: ProduceRequest, transactionalId: string, done: (outcome: ProduceResult | Error) => void): void {
+    produceInTransaction(this.#produce, this.#appendTimes, request, transactionalId, done);
+  }
+
+  fetch(request: FetchRequest, signal: AbortSignal): Promise<FetchResult> {
+    return withConfirmedRange(this.#confirm, request, () => fetch(this.#fetch, request, signal));
+  }
+
+  multiFetcher(): MultiFetcher {
+    return new LocalMultiFetcher(this.#fetch);
+  }
+
+  confirmedRange(at: TopicPartition): Promise<ConfirmedRange> {
+    return confirmedRange(this.#confirm, at);
+  }
+
+  readCopy(request: CopyRead, signal: AbortSignal): Promise<CopyReadResult> {
+    return withConfirmedRange(this.#confirm, request, () => readCopy(this.#readCopy, request, signal));
+  }
+
+  writeCopy(request: CopyWrite, timeoutMs: number): Promise<CopyWriteResult> {
+    return writeCopy(this.#writeCopy, request, timeoutMs);
+  }
+
+  reader(at: ReadTarget, start: Offset): PartitionReader {
+    return new LocalReader(this.#fetch, at, start);
+  }
+
+  listOffset(at: ReadTarget, position: Position | TimeFrom, signal?: AbortSignal): Promise<ListedOffset> {
+    return withConfirmedRange(this.#confirm, at, () => listOffset(this.#list, at, position, signal));
+  }
+
+  async trim(at: TopicPartition, before: Offset): Promise<Offset> {
+    await untilMarked(this.#confirm, at, before);
+    return await withConfirmedRange(this.#confirm, at, () =>
+      trim({ ...this.#confirm, retained: this.retained, queues: this.queues, timeoutMs: CONFIRM_MS_MAX }, at, before),
+    );
+  }
+
+  /** Deletes the records of expired segments, except those that queue groups still need. Resolves with the resulting log start offset. */
+  async expire(at: TopicPartition, segments: readonly SegmentInfo[]): Promise<Offset> {
+    const { replica } = this.partitions.serving(at);
+    const before = await this.queues.beforeRetention(replica, segments);
+    // The topic may have been deleted and created again meanwhile, and the offset means nothing in the new one.
+    if (this.partitions.serving(at).replica !== replica) return replica.logStartOffset;
+    return await trim({ ...this.#confirm, retained: this.retained, timeoutMs: CONFIRM_MS_MAX }, at, before);
+  }
+
+  /** Appends an entry without an effect, which every release can apply. It completes the newest segment if that is old enough. */
+  async completeSegment(at: TopicPartition): Promise<void> {
+    await proposeTrim({ ...this.#confirm, timeoutMs: CONFIRM_MS_MAX }, at, toOffset(0));
+  }
+
+  commitOffset(commit: OffsetCommit): Promise<{ readonly offset: Offset; readonly term: Term }> {
+    return withConfirmedRange(this.#confirm, commit, () => this.#groupOffsets.commitOffset(commit));
+  }
+
+  committedOffset(query: CommittedOffsetQuery): Promise<CommittedOffset> {
+    return this.#groupOffsets.committedOffset(query);
+  }
+
+  /** Refuses all further requests, and wakes those that wait for records, for the disk or for the cluster metadata. Call this before the replicas stop. */
+  close(): void {
+    const why = new QuireError("SHUTTING_DOWN", "this broker is shutting down; its partitions move to other brokers", { retryAfterMs: 100 });
+    this.partitions.close(why);
+    this.queues.close(why);
+    this.transactions.close();
+    this.kafkaGroups.close();
+    this.halfMessages.stop();
+    this.#watch.close();
+    this.pace.close();
+    this.#groupOffsets.close();
+    this.#deadlines.close();
+  }
+}

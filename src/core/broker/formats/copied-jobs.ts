@@ -1,0 +1,26 @@
+/** What backups and mirrors must know about the record index of a batch. They cannot leave it to the target, because an older broker misreads newer fields. */
+import { QuireError } from "../../../base/errors.js";
+import { type RenameTopic, renamedLink } from "../../../base/queues/flow-link.js";
+import type { CopiedBatch } from "../../../base/records/copied-batch.js";
+import { decodeJobIndex, encodeJobIndex, type IndexedJob } from "./job-index.js";
+
+/** Whether the job needs `JOB_FEATURES_LEVEL`. */
+export const usesJobFeatures = ({ idMode, retries, flow }: IndexedJob): boolean => Boolean(idMode || retries || flow);
+
+/** @throws QuireError UNSUPPORTED for the index of a newer release */
+export function jobsOf({ jobs }: Pick<CopiedBatch, "jobs">): readonly IndexedJob[] {
+  try {
+    return jobs.length === 0 ? [] : decodeJobIndex(jobs).jobs;
+  } catch (thrown) {
+    // The target refuses a malformed index, and names its batch.
+    if (thrown instanceof QuireError && thrown.reason === "LOG_CORRUPT") return [];
+    throw thrown;
+  }
+}
+
+export function withRenamedLinks(batch: CopiedBatch, rename: RenameTopic): CopiedBatch {
+  const given = jobsOf(batch);
+  if (given.every(({ flow }) => flow === undefined)) return batch;
+  const jobs = given.map((job) => ({ ...job, flow: job.flow && renamedLink(job.flow, rename) }));
+  return { ...batch, jobs: encodeJobIndex({ occurrence: undefined, jobs }) };
+}

@@ -1,0 +1,44 @@
+import { unreachable } from "../../../base/assert.js";
+import type { ReplicaSetId } from "../../../base/ids.js";
+import type { AssignmentStrategy } from "../../cluster/group-info.js";
+import { assignEvenly } from "./assign-evenly.js";
+import { assignRanges } from "./assign-ranges.js";
+import type { Sliced } from "./sliced.js";
+
+/** Members with the same subscription. */
+export interface MemberClass {
+  /** Member ids, sorted by `AssignmentInput.order`, so that equal input gives equal output. */
+  readonly members: readonly string[];
+  /** The topics of the subscription, as positions in `AssignmentInput.topics`. */
+  readonly topics: readonly number[];
+}
+
+export interface AssignmentInput {
+  readonly classes: readonly MemberClass[];
+  /** The partitions of each topic, in the order of their numbers. */
+  readonly topics: readonly (readonly ReplicaSetId[])[];
+  /** Returns the sort key of a member. */
+  readonly order: (memberId: string) => string;
+  /**
+   * Returns the next owner of a partition if one is already chosen, otherwise its present owner. The strategies ignore an owner that has left or no longer
+   * subscribes to the topic.
+   */
+  readonly owner: (id: ReplicaSetId) => string | undefined;
+}
+
+/** The intended owner of each partition. Partitions without subscribers are missing. */
+export type TargetAssignment = Map<ReplicaSetId, string>;
+
+/** Computes the target assignment. Equal input gives an equal result. A group that has reached its target keeps it until its members or topics change. */
+export function assign(strategy: AssignmentStrategy, input: AssignmentInput): Sliced<TargetAssignment> {
+  switch (strategy) {
+    case "range":
+      return assignRanges(input);
+    case "uniform":
+      return assignEvenly(input, { tolerance: 0 });
+    case "sticky":
+      return assignEvenly(input, { tolerance: 1.5 });
+    default:
+      return unreachable(strategy);
+  }
+}

@@ -1,0 +1,24 @@
+import { QuireError } from "../../../base/errors.js";
+import type { KafkaGroupCoordinator } from "../../../protocols/kafka/state/groups/kafka-group-coordinator.js";
+import type { Committer, OffsetToCommit, Refusal } from "../../../protocols/kafka/state/groups/kafka-groups-port.js";
+import type { LocalTransactions } from "../transactions/local-transactions.js";
+import type { KafkaProducer } from "./id-steps.js";
+
+export interface OffsetsToHold {
+  readonly producer: KafkaProducer;
+  readonly groupId: string;
+  readonly committer: Committer;
+  readonly offsets: readonly OffsetToCommit[];
+}
+
+/** Lets the coordinator of a group hold offsets for the open transaction of a producer. @throws QuireError as `KafkaCoordinator.admit`, and those of a write */
+export function holdInTransaction(transactions: LocalTransactions, groups: KafkaGroupCoordinator, hold: OffsetsToHold): Promise<Refusal | undefined> {
+  const { producer, groupId, committer, offsets } = hold;
+  return new Promise((resolve, reject) => {
+    // The member is checked last, in the turn in which the hold is proposed. A later owner of the partition therefore finds the hold.
+    transactions.participant(groups.at, groups.replica).admit(producer, (outcome) => {
+      if (outcome instanceof QuireError) reject(outcome);
+      else resolve(groups.checkCommit(groupId, committer) ?? groups.holdOffsets({ producerId: producer.producerId, epoch: outcome.epoch }, groupId, offsets));
+    });
+  });
+}

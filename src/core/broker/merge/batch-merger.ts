@@ -1,0 +1,158 @@
+import { QuireError } from "../../../base/errors.js";
+import { type Offset, offset, type Term } from "../../../base/ids.js";
+import type { Clock } from "../../../base/ports.js";
+import type { TopicSettings } from "../../cluster/view.js";
+import type { Committed, Placed, Replica } from "../../replica/replica-ports.js";
+import type { RecordCodec } from "../formats/record-codec.js";
+import type { Deadlines } from "../partition/deadlines.js";
+import type { Part } from "./part.js";
+import { type RoundMember, Rounds } from "./rounds.js";
+import { type WaitingBatch, WaitingParts } from "./waiting-parts.js";
+
+/** An admitted batch. Its callbacks are those of `Replica.propose`, with the offset of the batch's own first record. */
+export interface AdmittedBatch extends WaitingBatch {
+  /** Called with true when the batch begins to wait in the merger, and with false just before it is proposed. */
+  waits(isWaiting: boolean): void;
+  placed(term: Term, baseOffset: Offset): void;
+  onDisk(term: Term, baseOffset: Offset): void;
+  settle(outcome: Committed | Error): void;
+}
+
+interface EntryProgress {
+  /** `writing` from the entry's placement until it is on this broker's disk or has an outcome. */
+  stage: "proposed" | "writing" | "done";
+  failure: Error | undefined;
+  endRound: (() => void) | undefined;
+}
+
+type RoundsByFlush = Readonly<Record<TopicSettings["flush"], Rounds>>;
+
+/**
+ * Proposes the batches of one partition during one term, in the order of their admission. Small batches wait for the first round in which the partition's
+ * newest entry is written, and then become one entry. No batch is placed after an earlier one was refused without its producer having been told, which keeps
+ * runs and sequences in order.
+ */
+export class BatchMerger implements RoundMember {
+  readonly term: Term;
+  readonly #replica: Replica;
+  readonly #records: RecordCodec;
+  #waiting: WaitingParts<AdmittedBatch>;
+  #newest: EntryProgress = { stage: "done", failure: undefined, endRound: undefined };
+  /** The rounds for which the batches wait; undefined if none waits. */
+  #rounds: Rounds | undefined;
+
+  constructor(replica: Replica, records: RecordCodec) {
+    this.#records = records;
+    this.#waiting = new WaitingParts(records);
+    this.#replica = replica;
+    this.term = replica.term;
+  }
+
+  /**
+   * Proposes the waiting batches if a new one cannot join them. Call this before any check that depends on the end of the log.
+   *
+   * @param bytesMax the limit for the size of a batch in this topic
+   * @returns the refusal of the waiting batches, if any. It applies to this batch too, which would otherwise overtake them
+   */
+  makeWay(part: Part | undefined, bytesMax: number): Error | undefined {
+    // A callback of the proposal may admit further batches.
+    return this.#waiting.accepts(part, bytesMax) ? undefined : (this.flush() ?? this.makeWay(part, bytesMax));
+  }
+
+  /** Adds the batch for which `makeWay` was called last. Without `rounds`, it is proposed at once. */
+  add(admitted: AdmittedBatch, rounds: Rounds | undefined): void {
+    this.#waiting.push(admitted);
+    if (rounds === undefined) return void this.flush();
+    admitted.waits(true);
+    this.#rounds = rounds;
+    if (!this.#isWriting()) rounds.join(this);
+  }
+
+  proposeInRound(written: () => void): boolean {
+    // A batch that could not wait may have become an entry since this merger joined.
+    if (this.#isWriting()) return false;
+    this.flush();
+    if (!this.#isWriting()) return false;
+    this.#newest.endRound = written;
+    return true;
+  }
+
+  #isWriting(): boolean {
+    return this.#newest.stage === "writing";
+  }
+
+  /** Proposes the waiting batches now. Returns the error if they are refused at once. */
+  flush(): Error | undefined {
+    const waiting = this.#waiting;
+    const parts = waiting.batches;
+    if (parts.length === 0) return undefined;
+    this.#waiting = new WaitingParts(this.#records);
+    this.#rounds = undefined;
+    const entry: EntryProgress = { stage: "proposed", failure: undefined, endRound: undefined };
+    this.#newest = entry;
+    for (const part of parts) part.waits(false);
+    const settle = (outcome: Committed | Error): void => {
+      if (outcome instanceof Error) {
+        entry.failure = outcome;
+        for (const part of parts) part.settle(outcome);
+      } else forEachAt(parts, outcome, settleAt);
+      this.#written(entry);
+    };
+    const placed = (position: Placed): void => {
+      entry.stage = "writing";
+      forEachAt(parts, position, placedAt);
+    };
+    const onDisk = (position: Placed): void => {
+      forEachAt(parts, position, onDiskAt);
+      this.#written(entry);
+    };
+    // The sequences were checked against the log of this term, and another leader may have appended the same batches since.
+    if (this.#replica.term !== this.term) settle(new QuireError("LEADER_UNKNOWN", "the partition has had an election; send the batch again"));
+    else this.#replica.propose(waiting.entry(), settle, { placed, onDisk });
+    return entry.failure;
+  }
+
+  #written(entry: EntryProgress): void {
+    entry.stage = "done";
+    entry.endRound?.();
+    if (entry === this.#newest) this.#rounds?.join(this);
+  }
+}
+
+/** The mergers of the partitions that this broker leads. */
+export class BatchMergers {
+  /** Topics with `flush: interval` have their own rounds, because they must not wait for a sync. */
+  readonly rounds: RoundsByFlush;
+  readonly #mergers = new WeakMap<Replica, BatchMerger>();
+  readonly #records: RecordCodec;
+
+  constructor(records: RecordCodec, clock: Clock, deadlines: Deadlines) {
+    this.#records = records;
+    this.rounds = { batch: new Rounds(clock, deadlines), interval: new Rounds(clock, deadlines) };
+  }
+
+  of(replica: Replica): BatchMerger {
+    const known = this.#mergers.get(replica);
+    if (known?.term === replica.term) return known;
+    const merger = new BatchMerger(replica, this.#records);
+    this.#mergers.set(replica, merger);
+    known?.flush();
+    return merger;
+  }
+}
+
+const placedAt = (part: AdmittedBatch, { term }: Placed, baseOffset: Offset): void => part.placed(term, baseOffset);
+
+const onDiskAt = (part: AdmittedBatch, { term }: Placed, baseOffset: Offset): void => part.onDisk(term, baseOffset);
+
+const settleAt = (part: AdmittedBatch, { index, term, replicasOnDisk }: Committed, baseOffset: Offset): void =>
+  part.settle({ index, term, baseOffset, replicasOnDisk });
+
+/** Calls `visit` with each part, the position of the entry, and the part's own base offset. */
+function forEachAt<At extends Placed>(parts: readonly AdmittedBatch[], entry: At, visit: (part: AdmittedBatch, entry: At, baseOffset: Offset) => void): void {
+  let records = 0;
+  for (const part of parts) {
+    visit(part, entry, offset(entry.baseOffset + records));
+    records += part.proposal.batch.recordCount;
+  }
+}

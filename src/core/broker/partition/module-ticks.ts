@@ -1,0 +1,33 @@
+import type { Clock, Timer } from "../../../base/ports.js";
+import type { Replica } from "../../replica/replica-ports.js";
+import type { ModuleLeaderships } from "./module-leaderships.js";
+import type { PartitionModule, PartitionSettings } from "./partition-module.js";
+
+export interface ModuleTicksOptions {
+  readonly replicas: () => Iterable<Replica>;
+  readonly leaderships: ModuleLeaderships;
+  readonly clock: Clock;
+  readonly settings: PartitionSettings;
+}
+
+/**
+ * Regularly calls the `ModuleLeadership.tick` of each module, for the partitions that this broker leads and that have state of the module. A module has one
+ * timer for all partitions.
+ */
+export class ModuleTicks {
+  readonly #timers: readonly Timer[];
+
+  constructor({ replicas, leaderships, clock, settings }: ModuleTicksOptions, modules: readonly PartitionModule[]) {
+    this.#timers = modules.flatMap((module) => {
+      const tickMs = module.tickMs?.(settings);
+      const tick = (): void => {
+        for (const replica of [...replicas()]) leaderships.tick(module, replica);
+      };
+      return tickMs === undefined ? [] : [clock.every(tickMs, tick)];
+    });
+  }
+
+  stop(): void {
+    for (const timer of this.#timers) timer.cancel();
+  }
+}

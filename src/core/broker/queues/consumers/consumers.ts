@@ -1,0 +1,198 @@
+import { QuireError } from "../../../../base/errors.js";
+import type { Timer } from "../../../../base/ports.js";
+import { amqpLimits } from "../../../../protocols/amqp/model/amqp-limits.js";
+import { brokerOfWorker } from "../../../../protocols/amqp/model/worker-id.js";
+import type { DispatcherGroup } from "../dispatch/dispatcher-group.js";
+import type { GroupLeases } from "../dispatch/group-leases.js";
+import type { LedQueuePartition } from "../leader/led-partition.js";
+import type { Taker } from "../queues-port.js";
+import type { AmqpGroupState, AmqpStep, ConsumerTerms } from "../state/amqp-group-state.js";
+import type { GroupState } from "../state/group-state.js";
+import { ConsumerTurns } from "./consumer-turns.js";
+import { delayLeftMs } from "./delay-left.js";
+import { type EndingParts, QueueCloser } from "./queue-closer.js";
+import { QueueExpiry } from "./queue-expiry.js";
+import { SendHorizon } from "./send-horizon.js";
+
+export interface ConsumersParts {
+  readonly partition: LedQueuePartition;
+  readonly group: DispatcherGroup;
+  readonly state: GroupState;
+  readonly leases: GroupLeases;
+  readonly limits: { countOwedLetters(end: number): Promise<number> } | undefined;
+  wake(): void;
+}
+
+/** The consumers of an AMQP queue in one partition that this broker leads. The replicated state lists them, so their order and their count survive a failover. */
+export class Consumers {
+  readonly turns: ConsumerTurns;
+  readonly horizon: SendHorizon;
+  readonly expiry: QueueExpiry;
+  readonly closer: QueueCloser;
+  readonly #parts: ConsumersParts;
+  readonly #state: AmqpGroupState;
+  /** The number of successive ticks at which a worker has been out of reach. */
+  #absences: Map<string, number> | undefined;
+  /** The consumers that a new leader waits for, because they may reclaim leases that its predecessor has not committed. */
+  #awaited: { readonly workers: Set<string>; readonly timer: Timer } | undefined;
+  /** The number of `join` steps that are not applied yet. */
+  #joining = 0;
+  #onAdvance: (() => void)[] = [];
+
+  constructor(parts: ConsumersParts, state: AmqpGroupState) {
+    const { partition, group, leases } = parts;
+    this.#parts = parts;
+    this.#state = state;
+    this.turns = new ConsumerTurns(group, state, (worker) => leases.hasAny(worker));
+    this.horizon = new SendHorizon(partition, group.info.id, state);
+    const ending: EndingParts = {
+      partition,
+      group,
+      state,
+      delayLeftMs: (end) => delayLeftMs(partition, parts.state, group.info.amqp, end),
+      countOwedLetters: (end) => parts.limits?.countOwedLetters(end),
+    };
+    this.closer = new QueueCloser(ending);
+    this.expiry = new QueueExpiry({ ...ending, closer: this.closer, isUsed: () => this.count + this.#joining > 0 });
+    this.closer.start();
+    if (parts.state.nextUnleased(0) < this.horizon.doubtfulEnd) this.#awaitConsumers();
+  }
+
+  /** Includes the workers of other protocols that are connected. */
+  get count(): number {
+    return this.#state.consumers.size + this.#parts.group.takers.filter(({ workerId }) => brokerOfWorker(workerId) === undefined).length;
+  }
+
+  /** Whether `tick` has anything to watch. */
+  get needsTicks(): boolean {
+    return this.#state.consumers.size > 0 || this.#parts.leases.running > 0;
+  }
+
+  /** Whether no job may be handed out yet. */
+  get isAwaiting(): boolean {
+    return this.#awaited !== undefined;
+  }
+
+  has(worker: string): boolean {
+    return this.#state.consumers.has(worker);
+  }
+
+  /** Resolves with false if an exclusive consumer prevents it. Idempotent. */
+  async join(worker: string, { priority, isExclusive }: ConsumerTerms): Promise<boolean> {
+    const { group, partition } = this.#parts;
+    const { consumersPerQueue: limit } = amqpLimits;
+    if (!this.has(worker) && this.#state.consumers.size >= limit) {
+      throw new QuireError("PRECONDITION_FAILED", `the queue has ${limit} consumers, which is the limit; cancel some, or use further queues`);
+    }
+    this.#absences?.delete(worker);
+    const isJoined = await new Promise<boolean>((resolve, reject) => {
+      this.#joining += 1;
+      this.#write(
+        { kind: "join", group: group.info.id, worker, priority, isExclusive, ...(group.info.amqp?.autoDelete && { autoDelete: true }) },
+        (outcome) => {
+          this.#joining -= 1;
+          if (outcome instanceof Error) reject(outcome);
+          else resolve(outcome);
+        },
+      );
+    });
+    const taker = group.takerOf(worker);
+    if (taker !== undefined) this.turns.offer(taker);
+    partition.rouse();
+    this.#parts.wake();
+    return isJoined;
+  }
+
+  /** The worker keeps its leases. */
+  async leave(worker: string, isFinal: boolean): Promise<void> {
+    const hasLeft = await new Promise<boolean>((resolve, reject) =>
+      this.#leave(worker, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome))),
+    );
+    if (hasLeft && isFinal) await this.expiry.consumerLeft();
+  }
+
+  attached(taker: Taker): void {
+    if (this.#awaited?.workers.delete(taker.workerId) === true && this.#awaited.workers.size === 0) this.#stopAwaiting();
+  }
+
+  detached(taker: Taker): void {
+    this.turns.remove(taker);
+    if (brokerOfWorker(taker.workerId) === undefined) this.expiry.touch();
+  }
+
+  /** Calls `run` once, after the dispatcher has next looked for jobs or has closed. */
+  afterAdvance(run: () => void): void {
+    this.#onAdvance.push(run);
+  }
+
+  advanced(): void {
+    this.expiry.update();
+    if (this.#onAdvance.length > 0) for (const run of this.#onAdvance.splice(0)) run();
+  }
+
+  /** Called every second. Removes the workers that are out of reach, long before their leases would end. Counts ticks, because this broker may have been paused. */
+  tick(): void {
+    const { group, leases, partition } = this.#parts;
+    const before = this.#absences;
+    this.#absences = undefined;
+    for (const worker of new Set([...this.#state.consumers.keys(), ...leases.workers])) {
+      const broker = brokerOfWorker(worker);
+      if (broker === undefined) continue;
+      const isAttached = group.takerOf(worker) !== undefined;
+      const isAlive = partition.services.view.isAlive(broker);
+      if (isAttached && isAlive) continue;
+      const ticks = (before?.get(worker) ?? 0) + 1;
+      if (ticks >= (isAttached || isAlive ? amqpLimits.unreachableTicks : amqpLimits.goneTicks)) this.#evict(worker);
+      else this.#absences = (this.#absences ?? new Map()).set(worker, ticks);
+    }
+    if (this.#state.consumers.size > 0) this.horizon.adjust();
+  }
+
+  close(): void {
+    this.#awaited?.timer.cancel();
+    this.expiry.close();
+    this.closer.stop();
+    for (const run of this.#onAdvance.splice(0)) run();
+  }
+
+  #evict(worker: string): void {
+    const { group, leases, partition } = this.#parts;
+    leases.expireAll(worker);
+    if (this.has(worker)) this.#leave(worker, () => {});
+    // A live worker opens another link, and joins again.
+    group.takerOf(worker)?.end(new QuireError("BROKER_UNREACHABLE", `broker ${partition.services.view.self} has lost its link to the broker of ${worker}`));
+  }
+
+  #leave(worker: string, done: (outcome: boolean | Error) => void): void {
+    const { group } = this.#parts;
+    const taker = group.takerOf(worker);
+    if (taker !== undefined) this.turns.remove(taker);
+    if (this.#state.consumers.size <= 1) this.horizon.withdraw();
+    this.#write({ kind: "leave", group: group.info.id, worker }, (outcome) => {
+      if (this.#state.consumers.size === 0) this.horizon.withdraw();
+      if (outcome === true) this.expiry.touch();
+      done(outcome);
+    });
+  }
+
+  #write(step: AmqpStep, done: (outcome: boolean | Error) => void): void {
+    this.#parts.partition.writer.add(step, (outcome) => {
+      this.turns.changed();
+      this.#parts.wake();
+      done(outcome instanceof Error ? outcome : outcome.count > 0);
+    });
+  }
+
+  /** A consumer that is connected already takes the whole time: its reclaim was refused, and is repeated after a pause. */
+  #awaitConsumers(): void {
+    const { view, clock } = this.#parts.partition.services;
+    const workers = new Set([...this.#state.consumers.keys()].filter((id) => view.isAlive(brokerOfWorker(id) ?? view.self)));
+    if (workers.size > 0) this.#awaited = { workers, timer: clock.after(amqpLimits.reclaimMs, () => this.#stopAwaiting()) };
+  }
+
+  #stopAwaiting(): void {
+    this.#awaited?.timer.cancel();
+    this.#awaited = undefined;
+    this.#parts.wake();
+  }
+}

@@ -1,0 +1,177 @@
+import type { PrioritySet } from "../../../../base/queues/priority-share.js";
+import type { TriedJob } from "../state/tried-jobs.js";
+import { DueHeap } from "./due-heap.js";
+import { FairLane, RecentTenants } from "./fair-lane.js";
+import { FifoLane } from "./fifo-lane.js";
+import { EMPTY, JobSlots } from "./job-slots.js";
+import { KeyOrder, UNKNOWN } from "./key-order.js";
+
+/** The look-ahead: the leader reads no further records while it has this many jobs, or this many keys of an ordered group, in memory. */
+const JOBS_MAX = 2_000_000;
+const KEYS_MAX = 200_000;
+/** The tenant of jobs with a history. They have turns of their own, and do not count as recent jobs of a tenant. */
+export const TRIED = 0x7fff_ffff;
+
+/**
+ * Decides in which order the jobs of one group and partition are handed out. A job passes three stages: it waits until it is due, then in an ordered group
+ * until its key is free, and then in the lane of its priority. Performs no IO, and learns nothing about jobs that are finished meanwhile: the caller drops them
+ * when it takes them.
+ */
+export class JobLanes {
+  readonly hasTenantLimits: boolean = false;
+  readonly slots: JobSlots;
+  /** The keys that a job in a lane or a begun job holds, each with the jobs that wait for it. */
+  readonly keys: KeyOrder;
+  readonly #delayed: DueHeap;
+  readonly #retries: DueHeap;
+  readonly #lanes: (FairLane | FifoLane | undefined)[] = [];
+  /** Undefined if the lanes are first in, first out. */
+  readonly #recent: RecentTenants | undefined;
+  /** The newest slot of each job with a history that waits for its key. */
+  #places: WeakMap<TriedJob, number> | undefined;
+  #priorities: PrioritySet = 0;
+  #ready = 0;
+
+  constructor(order: "fair" | "fifo" = "fair", slots = new JobSlots()) {
+    this.slots = slots;
+    this.keys = new KeyOrder(slots, (slot) => this.enter(slot));
+    this.#delayed = new DueHeap(slots);
+    this.#retries = new DueHeap(slots);
+    this.#recent = order === "fair" ? new RecentTenants() : undefined;
+  }
+
+  /** The priorities whose lanes have jobs. */
+  get priorities(): PrioritySet {
+    return this.#priorities;
+  }
+
+  /** The number of jobs in all lanes. */
+  get ready(): number {
+    return this.#ready;
+  }
+
+  /** The priorities in which jobs with a history are ready. */
+  get triedPriorities(): PrioritySet {
+    return this.#lanes.reduce((priorities, lane, priority) => (lane?.hasTried === true ? priorities | (1 << priority) : priorities), 0);
+  }
+
+  /** The number of jobs in all stages. */
+  get size(): number {
+    return this.slots.size;
+  }
+
+  /** The number of further jobs that fit into the look-ahead. */
+  get room(): number {
+    return Math.min(JOBS_MAX - this.slots.size + this.slots.extras, KEYS_MAX - this.keys.size);
+  }
+
+  /** Infinity if no job waits for its time. */
+  get nextDueMs(): number {
+    return Math.min(this.#delayed.firstMs, this.#retries.firstMs);
+  }
+
+  readyIn(priority: number): number {
+    return this.#lanes[priority]?.size ?? 0;
+  }
+
+  /** Returns the id of a taken job's tenant; 0 unless tenants have limits. */
+  tenantAt(_slot: number): number {
+    return 0;
+  }
+
+  /** Returns the offset of the next job of a priority whose lane is first in, first out. Infinity if there is none. */
+  firstOffset(priority: number): number {
+    const lane = this.#lanes[priority];
+    return lane instanceof FifoLane ? lane.firstOffset : Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns the offsets of up to `countMax` delayed jobs that will be due by this time, in any order. */
+  delayedUntil(timeMs: number, countMax: number): number[] {
+    return this.#delayed.offsetsUntil(timeMs, countMax);
+  }
+
+  /** Adds a job that has not begun, and returns its slot. `key` is 0 unless the job must wait for its key. `dueMs` is 0 if the job is due. An extra job takes no `room`. */
+  add(offset: number, priority: number, key: number, tenant: number, dueMs: number, isExtra = false, fingerprint = UNKNOWN): number {
+    const slot = this.slots.create(offset, priority, key, tenant, isExtra);
+    if (key !== 0) this.keys.setFingerprint(slot, fingerprint);
+    if (dueMs === 0) this.#admit(slot);
+    // A rescheduled job joins the line of its key like a delayed one, also when a new leader restores that line.
+    else (tenant === TRIED && key === 0 ? this.#retries : this.#delayed).push(dueMs, slot);
+    return slot;
+  }
+
+  /** Adds a job with a history. `key` is 0 if the job still holds its key. */
+  addTried(offset: number, priority: number, key: number, dueMs: number, history?: TriedJob): void {
+    const slot = this.add(offset, priority, key, TRIED, dueMs);
+    if (key === 0 || history === undefined) return;
+    this.#places ??= new WeakMap();
+    this.#places.set(history, slot);
+  }
+
+  /** Whether the slot is left from before its job was retried or rescheduled. The job must wait for its key in its new place. */
+  isFormerPlace(slot: number, history: TriedJob): boolean {
+    return history.key !== 0 && !history.holdsKey && this.#places?.get(history) !== slot;
+  }
+
+  /** Whether the slot comes from `addTried`. */
+  isTried(slot: number): boolean {
+    return this.slots.tenants[slot] === TRIED;
+  }
+
+  /** Lets up to `countMax` jobs pass on: retries that are due at `nowMs`, and delayed jobs that are due at `delayedMs`. Returns whether none is left. */
+  admitDue(nowMs: number, countMax: number, delayedMs = nowMs): boolean {
+    let left = countMax;
+    for (; left > 0 && this.#retries.firstMs <= nowMs; left--) this.#admit(this.#retries.pop());
+    for (; left > 0 && this.#delayed.firstMs <= delayedMs; left--) this.#admit(this.#delayed.pop(), true);
+    return this.#retries.firstMs > nowMs && this.#delayed.firstMs > delayedMs;
+  }
+
+  /** Removes and returns the next job of a priority, or `EMPTY`. The caller must pass it to `begin`, `drop` or `putBack`. */
+  take(priority: number, isTriedOnly: boolean): number {
+    const lane = this.#lanes[priority];
+    if (lane === undefined || lane.size === 0 || (isTriedOnly && !lane.hasTried)) return EMPTY;
+    this.#ready -= 1;
+    if (lane.size === 1) this.#priorities &= ~(1 << priority);
+    return lane.take(isTriedOnly);
+  }
+
+  /** The job is handed out, and keeps its key until `KeyOrder.free`. */
+  begin(slot: number): void {
+    this.served(slot);
+    this.slots.delete(slot);
+  }
+
+  drop(slot: number): void {
+    const key = this.slots.keys[slot] as number;
+    const offset = this.slots.offsets[slot] as number;
+    this.slots.delete(slot);
+    if (key !== 0) this.keys.free(key, offset);
+  }
+
+  putBack(slot: number): void {
+    this.#laneFor(slot).putBack(slot, this.isTried(slot));
+  }
+
+  protected served(slot: number): void {
+    if (!this.isTried(slot)) this.#recent?.served(this.slots.tenants[slot] as number);
+  }
+
+  #admit(slot: number, wasDelayed = false): void {
+    if (this.slots.keys[slot] === 0) this.enter(slot, wasDelayed);
+    else this.keys.admit(slot);
+  }
+
+  /** Adds a job that is due and has its key to its lane. */
+  enter(slot: number, wasDelayed = false): void {
+    this.#laneFor(slot).add(slot, this.isTried(slot), wasDelayed);
+  }
+
+  /** Returns the lane to which the caller adds the job, and counts the job. */
+  #laneFor(slot: number): FairLane | FifoLane {
+    const priority = this.slots.priorities[slot] as number;
+    this.#priorities |= 1 << priority;
+    this.#ready += 1;
+    this.#lanes[priority] ??= this.#recent === undefined ? new FifoLane(this.slots) : new FairLane(this.slots, this.#recent);
+    return this.#lanes[priority];
+  }
+}

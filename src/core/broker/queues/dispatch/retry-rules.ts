@@ -1,0 +1,56 @@
+/** Decides what happens to a job whose attempt has not succeeded. Pure. */
+
+import { queueLimits } from "../../../../base/limits.js";
+import type { Random } from "../../../../base/ports.js";
+import type { QueueSettings } from "../../../../base/queues/queue-settings.js";
+import type { QueueRules } from "../../../../protocols/amqp/model/topology.js";
+import type { Settlement } from "../queues-port.js";
+import type { SettleStep } from "../state/queue-steps.js";
+import type { TriedJob } from "../state/tried-jobs.js";
+
+export type Fate = Pick<SettleStep, "ending" | "dueMs" | "error" | "deadReason" | "awaitsResult">;
+
+type Result = Pick<Settlement, "outcome" | "error" | "delayMs" | "awaitsResult">;
+
+export interface Rules {
+  readonly settings: QueueSettings;
+  readonly nowMs: number;
+  readonly random: Random;
+  /** The rules of an AMQP queue replace the limits and the back-off of the settings. */
+  readonly amqp?: QueueRules | undefined;
+}
+
+const LOST = "the lease ended, because the worker did not renew it";
+
+/** Whether the job has lost so many leases that it may be what ends its workers. It then runs alone, so that it uses up no attempts of other jobs. */
+export const isSuspect = ({ lostLeases }: TriedJob, { lostLeasesMax }: QueueSettings): boolean => lostLeases > 0 && lostLeases >= Math.floor(lostLeasesMax / 2);
+
+/** Whether a message of an AMQP queue becomes a dead letter if its present delivery ends without an acknowledgement. */
+export const isLastDelivery = ({ attempts }: TriedJob, { amqp }: Rules): boolean => attempts >= (amqp?.deliveryLimit ?? Number.POSITIVE_INFINITY);
+
+const BEYOND_LIMIT = { error: "", deadReason: "delivery_limit" } as const;
+
+export function fateOf({ outcome, error, delayMs, awaitsResult }: Result, job: TriedJob, rules: Rules): Fate {
+  const cut = error.slice(0, queueLimits.errorLength);
+  if (rules.amqp !== undefined && (outcome === "retry" || outcome === "fail")) {
+    return { ending: "postponed", ...(isLastDelivery(job, rules) ? BEYOND_LIMIT : delayMs > 0 && { dueMs: rules.nowMs + delayMs }) };
+  }
+  if (outcome === "retry") return { ending: "postponed", dueMs: delayMs === 0 ? 0 : rules.nowMs + delayMs };
+  if (outcome === "release" && delayMs > 0) return { ending: "released", dueMs: rules.nowMs + delayMs };
+  if (outcome === "deadLetter") return { ending: "failed", error: cut, deadReason: "rejected" };
+  if (outcome !== "fail") return { ending: outcome === "done" ? "done" : "released" };
+  if (job.failures + 1 >= rules.settings.failuresMax) return { ending: "failed", error: cut, deadReason: "failed" };
+  return { ending: "failed", error: cut, dueMs: rules.nowMs + (delayMs || backoffMs(job.failures, rules)), ...(awaitsResult && { awaitsResult }) };
+}
+
+/** A job whose worker has died runs again at once: it has waited for the whole lease already. */
+export function fateOfLost(job: TriedJob, rules: Rules): Fate {
+  if (rules.amqp !== undefined) return { ending: "lost", ...(isLastDelivery(job, rules) && BEYOND_LIMIT) };
+  return job.lostLeases + 1 >= rules.settings.lostLeasesMax ? { ending: "lost", error: LOST, deadReason: "lost" } : { ending: "lost" };
+}
+
+/** Doubles with each failure. The second half is random, so that jobs which have failed together do not return together. */
+function backoffMs(earlierFailures: number, { settings, random }: Rules): number {
+  const ceiling = Math.min(settings.retryDelayMsMax, settings.retryDelayMsMin * 2 ** Math.min(earlierFailures, 40));
+  return Math.ceil((ceiling / 2) * (1 + random.below(1_001) / 1_000));
+}

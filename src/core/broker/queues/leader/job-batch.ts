@@ -1,0 +1,206 @@
+import { assert } from "../../../../base/assert.js";
+import { QuireError } from "../../../../base/errors.js";
+import { endOffsetOf, type Frame } from "../../../../base/records/frame.js";
+import { firstPosition } from "../../formats/first-position.js";
+import { decodeJobIndex, type IndexedJob } from "../../formats/job-index.js";
+import { jobIndexOf } from "../../formats/merged-index.js";
+import type { RecordCodec, RecordLayout } from "../../formats/record-codec.js";
+import { type CarriedRecord, decodeCarriedRecords } from "../state/carried-entry.js";
+import type { CarriedPiece } from "../state/carried-pieces.js";
+import type { Cached } from "./batch-cache.js";
+
+/** Records that are ready to be handed out. A record is found by its position, which `positionOf` returns. */
+export interface JobRecords extends Cached {
+  /** Returns -1 if the batch lacks the record. */
+  positionOf(offset: number): number;
+  /** Says why the record cannot be read; undefined if it can. */
+  problem(position: number): string | undefined;
+  job(position: number): IndexedJob | undefined;
+  baseTimestampMs(position: number): number;
+  /** The records from `first` through `last` as a `Records` message. More than one record only if `isContiguous`. */
+  slice(first: number, last: number): Buffer;
+  size(position: number): number;
+  readonly isContiguous: boolean;
+}
+
+/** A batch, or carried records. */
+export interface JobBatch extends JobRecords {
+  key(position: number): number;
+  acceptedMs(position: number): number;
+  /** Set if this broker lacks the compression of the records, which another broker may have. */
+  readonly unsupported?: QuireError | undefined;
+}
+
+/** Returns the batch if it has the record. */
+export const withRecord = (batch: JobBatch | undefined, offset: number): JobBatch | undefined => (batch?.positionOf(offset) === -1 ? undefined : batch);
+
+export interface LaidOut {
+  readonly body: Buffer;
+  readonly layout: RecordLayout;
+}
+
+const BATCH_BYTES = 600;
+const RECORD_BYTES = 8;
+const OBJECT_BYTES = 200;
+const NO_BYTES = Buffer.alloc(0);
+
+/** A compressed batch that was read together with another one. It is uncompressed only on demand, because it may grow a thousandfold. */
+export class CompressedBatch {
+  readonly from: number;
+  readonly to: number;
+  readonly bytes: number;
+  readonly frame: Frame;
+
+  constructor(frame: Frame) {
+    const { body, recordIndex } = frame;
+    this.from = frame.baseOffset;
+    this.to = endOffsetOf(frame);
+    this.bytes = BATCH_BYTES + body.length + (recordIndex?.bytes.length ?? 0);
+    // Slices would keep the buffer of the whole read alive.
+    this.frame = { ...frame, body: Buffer.from(body), recordIndex: recordIndex && { ...recordIndex, bytes: Buffer.from(recordIndex.bytes) } };
+  }
+}
+
+export type CachedBatch = JobBatch | CompressedBatch;
+
+export class AppendedBatch implements JobBatch {
+  readonly from: number;
+  readonly to: number;
+  readonly bytes: number;
+  readonly isContiguous = true;
+  readonly unsupported: QuireError | undefined;
+  readonly #body: Buffer;
+  readonly #layout: RecordLayout | undefined;
+  readonly #problem: string | undefined;
+  /** By position. */
+  readonly #jobs: (IndexedJob | undefined)[] | undefined;
+  readonly #baseTimestampMs: number;
+  readonly #acceptedMs: number;
+
+  /** @param records the uncompressed records, or the reason why they cannot be read */
+  constructor(frame: Frame, records: LaidOut | QuireError) {
+    const { recordCount, baseTimestampMs, maxTimestampMs } = frame.batch;
+    this.from = frame.baseOffset;
+    this.to = endOffsetOf(frame);
+    this.#baseTimestampMs = baseTimestampMs;
+    this.#acceptedMs = frame.acceptedTimeMs || maxTimestampMs;
+    this.#body = records instanceof QuireError ? NO_BYTES : records.body;
+    this.#layout = records instanceof QuireError ? undefined : records.layout;
+    this.#problem = records instanceof QuireError ? records.message : undefined;
+    this.unsupported = records instanceof QuireError && records.reason === "UNSUPPORTED" ? records : undefined;
+    const index = jobIndexOf(frame);
+    const jobs = index === undefined ? [] : decodeJobIndex(index).jobs;
+    if (jobs.length > 0) {
+      this.#jobs = new Array(recordCount);
+      for (const job of jobs) {
+        // The producer of a compressed batch may have wrongly claimed that the record has no key.
+        const key = job.key || this.key(job.position);
+        this.#jobs[job.position] = key === job.key ? job : { ...job, key };
+      }
+    }
+    const objects = jobs.reduce((sum, { flow }) => sum + (flow === undefined ? 1 : 2 + flow.children.length / 2), 0);
+    this.bytes = BATCH_BYTES + this.#body.length + recordCount * RECORD_BYTES + objects * OBJECT_BYTES;
+  }
+
+  positionOf(offset: number): number {
+    return offset >= this.from && offset < this.to ? offset - this.from : -1;
+  }
+
+  problem(): string | undefined {
+    return this.#problem;
+  }
+
+  key(position: number): number {
+    return this.#layout?.keys[position] ?? 0;
+  }
+
+  job(position: number): IndexedJob | undefined {
+    return this.#jobs?.[position];
+  }
+
+  baseTimestampMs(): number {
+    return this.#baseTimestampMs;
+  }
+
+  acceptedMs(): number {
+    return this.#acceptedMs;
+  }
+
+  slice(first: number, last: number): Buffer {
+    return this.#body.subarray(this.#end(first - 1), this.#end(last));
+  }
+
+  size(position: number): number {
+    return this.#end(position) - this.#end(position - 1);
+  }
+
+  #end(position: number): number {
+    return position < 0 ? 0 : (this.#layout?.ends[position] ?? 0);
+  }
+}
+
+export function laidOut(body: Buffer, count: number, codec: RecordCodec): LaidOut | QuireError {
+  try {
+    return { body, layout: codec.layout(body, count, body.length) };
+  } catch (thrown) {
+    if (thrown instanceof QuireError) return thrown;
+    throw thrown;
+  }
+}
+
+export class CarriedBatch implements JobBatch {
+  readonly from: number;
+  readonly to: number;
+  readonly bytes: number;
+  readonly isContiguous = false;
+  readonly #records: readonly CarriedRecord[];
+  readonly #codec: RecordCodec;
+
+  constructor({ body }: Frame, { from, to }: CarriedPiece, codec: RecordCodec) {
+    this.from = from;
+    this.to = to;
+    // The entry may have further records. With one of them, `JobFinder` would not get past the end of this batch.
+    this.#records = decodeCarriedRecords(body).filter(({ offset }) => offset >= from && offset < to);
+    this.#codec = codec;
+    this.bytes = BATCH_BYTES + body.length + this.#records.length * 2 * OBJECT_BYTES;
+  }
+
+  positionOf(offset: number): number {
+    const position = firstPosition(this.#records.length, (at) => this.#record(at).offset >= offset);
+    return this.#records[position]?.offset === offset ? position : -1;
+  }
+
+  problem(position: number): string | undefined {
+    return this.size(position) === 0 ? "its batch could not be read, and retention has deleted the batch" : undefined;
+  }
+
+  key(position: number): number {
+    return this.size(position) === 0 ? 0 : (this.#codec.layout(this.slice(position), 1, this.size(position)).keys[0] ?? 0);
+  }
+
+  job(position: number): IndexedJob | undefined {
+    return this.#record(position).job;
+  }
+
+  baseTimestampMs(position: number): number {
+    return this.#record(position).baseTimestampMs;
+  }
+
+  acceptedMs(position: number): number {
+    return this.#record(position).acceptedMs;
+  }
+
+  slice(position: number): Buffer {
+    return this.#record(position).bytes;
+  }
+
+  size(position: number): number {
+    return this.slice(position).length;
+  }
+
+  #record(position: number): CarriedRecord {
+    const record = this.#records[position];
+    assert(record !== undefined, "a carried batch has the record");
+    return record;
+  }
+}

@@ -1,0 +1,220 @@
+import { QuireError, toQuireError } from "../../../../base/errors.js";
+import { indexPlus, type LogIndex, logIndex, offset as toOffset } from "../../../../base/ids.js";
+import { limits } from "../../../../base/limits.js";
+import { BodyFormat, endOffsetOf, type Frame, hasPlainBody, hasRecords, isCompressed } from "../../../../base/records/frame.js";
+import { servedBytesMaxOf } from "../../../../base/topics/size-limits.js";
+import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
+import { ChunkDirectory } from "../../compaction/chunk-directory.js";
+import { compactedFrames } from "../../compaction/compacted-frames.js";
+import { findState } from "../../partition/partition-state.js";
+import { compactedOffset } from "../../readable-range.js";
+import { historyOf } from "../../tiers/state/history-of.js";
+import { localStartOf } from "../../tiers/state/needs.js";
+import type { QueueServices } from "../queue-services.js";
+import type { QueueState } from "../state/queue-state.js";
+import { BatchList } from "./batch-list.js";
+import { AppendedBatch, type CachedBatch, CarriedBatch, CompressedBatch, type JobBatch, type LaidOut, laidOut } from "./job-batch.js";
+import { ReadAhead } from "./read-ahead.js";
+import type { StepWriter } from "./step-writer.js";
+
+/** The maximum number of batches that one read adds to the cache. */
+const READ_BATCHES_MAX = 256;
+
+/** Finds the records of one partition by offset: in the cache, in the log, in chunks, or among the carried records. */
+export class JobBatches {
+  readonly #replica: Replica;
+  readonly #state: QueueState;
+  readonly #services: QueueServices;
+  readonly #writer: Pick<StepWriter, "write">;
+  readonly #readAhead: ReadAhead;
+  readonly #cached: BatchList<CachedBatch>;
+  #last: JobBatch | undefined;
+  /** No entry before `index` has a record from `offset` on. New records are found from here without a lookup. */
+  #tail: { readonly offset: number; readonly index: LogIndex };
+  /** `QueueState.newestGroup` when the cached batches were read. A later group must not get those that compaction has removed since. */
+  #newestGroup: number;
+  /** `retainNew` drops no batch before this offset, so that a batch that is read again for a retry serves further retries too. */
+  #newFrom: number;
+  #isClosed = false;
+
+  constructor(replica: Replica, state: QueueState, services: QueueServices, writer: Pick<StepWriter, "write">) {
+    this.#replica = replica;
+    this.#state = state;
+    this.#services = services;
+    this.#writer = writer;
+    this.#cached = new BatchList(services.cache, (dropped) => {
+      if (this.#last === dropped) this.#last = undefined;
+    });
+    this.#readAhead = new ReadAhead(services.cache);
+    this.#newestGroup = state.newestGroup;
+    this.#newFrom = replica.highWatermark;
+    this.#tail = { offset: replica.highWatermark, index: indexPlus(replica.appliedIndex, 1) };
+  }
+
+  /** Returns the batch with a committed record, if that needs no wait. */
+  find(offset: number): JobBatch | undefined {
+    if (this.#newestGroup !== this.#state.newestGroup) this.#groupBegan();
+    if (this.#last !== undefined && this.#last.positionOf(offset) >= 0) return this.#last;
+    const batch = this.#cached.at(offset);
+    if (batch === undefined || batch instanceof CompressedBatch || batch.positionOf(offset) < 0)
+      return offset === this.#tail.offset ? this.#readTail() : undefined;
+    this.#services.cache.touch(batch);
+    this.#last = batch;
+    return batch;
+  }
+
+  /** Returns the batch with a committed record, or undefined if the record is deleted. @throws QuireError if the log cannot be read */
+  async load(offset: number): Promise<JobBatch | undefined> {
+    for (;;) {
+      const found = this.find(offset);
+      if (found !== undefined) return found;
+      const source = this.#sourceOf(offset);
+      if (source === undefined) return undefined;
+      try {
+        const { newestGroup } = this.#state;
+        const batch = await (typeof source === "number" ? this.#readPiece(offset) : this.#readBatch(offset, source));
+        if (newestGroup !== this.#state.newestGroup) this.#groupBegan();
+        else if (batch !== undefined && batch.positionOf(offset) >= 0) return batch;
+        else if (this.#sourceOf(offset) === source) return undefined;
+      } catch (thrown) {
+        // Retention or compaction may have moved the record during the read.
+        if (this.#sourceOf(offset) === source) throw thrown;
+      }
+    }
+  }
+
+  /** Returns the end of a range from `offset` whose records only the object store has; `offset` itself if its record is local. */
+  storedUntil(offset: number): number {
+    const replica = this.#replica;
+    const [source, local] = [this.#sourceOf(offset), localStartOf(replica)];
+    if (source === "log") return Math.max(offset, local.offset);
+    const entry = source === "chunk" ? findState(replica, ChunkDirectory)?.next(offset) : this.#state.pieceOf(offset);
+    if (entry === undefined || entry.index > local.index) return offset;
+    return Math.min(entry.to, source === "chunk" ? compactedOffset(replica) : replica.logStartOffset);
+  }
+
+  /** Drops the batches for which `isWanted` is false, so that an idle group takes no memory. */
+  retain(isWanted: (batch: CachedBatch) => boolean): void {
+    this.#cached.retain(isWanted);
+  }
+
+  /**
+   * Drops the newest batches, from the oldest of them on, until one is wanted. They keep the buffers of network messages alive. If these outlive two collections
+   * of new objects, V8 has to collect its whole heap every few seconds, which delays jobs by tens of milliseconds.
+   */
+  retainNew(isWanted: (batch: CachedBatch) => boolean): void {
+    for (let batch = this.#cached.next(this.#newFrom); batch !== undefined; batch = this.#cached.next(this.#newFrom)) {
+      if (isWanted(batch)) return;
+      this.#newFrom = batch.to;
+      this.#cached.drop(batch);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.retain(() => false);
+  }
+
+  /** Returns the log index of the entry with a carried record. */
+  #sourceOf(offset: number): "log" | "chunk" | number | undefined {
+    if (offset < this.#replica.logStartOffset) return this.#state.pieceOf(offset)?.index;
+    return offset < compactedOffset(this.#replica) ? "chunk" : "log";
+  }
+
+  #groupBegan(): void {
+    this.#newestGroup = this.#state.newestGroup;
+    if (compactedOffset(this.#replica) > 0) this.retain(() => false);
+  }
+
+  #readTail(): JobBatch | undefined {
+    const [log, { appliedIndex }] = [historyOf(this.#replica), this.#replica];
+    if (this.#tail.offset < compactedOffset(this.#replica)) return undefined;
+    while (this.#tail.index > log.logStart.index && this.#tail.index <= appliedIndex) {
+      const [frame] = log.readCached(this.#tail.index, appliedIndex, 0) ?? [];
+      if (frame === undefined || !hasPlainBody(frame)) return undefined;
+      this.#tail = { offset: endOffsetOf(frame), index: indexPlus(frame.index, 1) };
+      if (hasRecords(frame)) return this.#keep(new AppendedBatch(frame, laidOut(frame.body, frame.batch.recordCount, this.#services.records)));
+    }
+    return undefined;
+  }
+
+  async #readBatch(offset: number, source: "log" | "chunk"): Promise<JobBatch | undefined> {
+    const cached = this.#cached.at(offset);
+    if (cached instanceof CompressedBatch) return this.#keep(await this.#decode(cached.frame));
+    return await (source === "log" ? this.#readLog(offset) : this.#readChunk(offset));
+  }
+
+  async #readLog(offset: number): Promise<JobBatch | undefined> {
+    const log = historyOf(this.#replica);
+    const index = await log.indexOfOffset(toOffset(offset));
+    const bytesMax = this.#readAhead.bytesAt(index);
+    const frames = await log.read(index, this.#replica.appliedIndex, bytesMax);
+    this.#readAhead.add({ index, bytesMax, entries: frames.length });
+    // A group that has begun after the partition forgot these aborts counts them as unfinished.
+    const aborted = frames.filter((frame) => frame.isAborted && this.#state.nextNeeded(frame.baseOffset) < endOffsetOf(frame));
+    if (aborted.length > 0)
+      await this.#writer.write({ kind: "omit", areAborted: true, offsets: aborted.flatMap((frame) => [frame.baseOffset, endOffsetOf(frame)]) });
+    const [first, ...others] = frames.filter((frame) => hasRecords(frame) && !frame.isAborted).slice(0, READ_BATCHES_MAX);
+    if (first === undefined) return undefined;
+    const batch = await this.#decode(first);
+    this.#passed(first);
+    for (const frame of others) {
+      await this.#keepForLater(frame);
+      this.#passed(frame);
+    }
+    return this.#keep(batch);
+  }
+
+  /** A group that has begun after a pass counts the removed records as unfinished, until a step omits them. */
+  async #readChunk(offset: number): Promise<JobBatch | undefined> {
+    const { frames, removed } = await compactedFrames(this.#replica, this.#services.chunks, { offset, framesMax: READ_BATCHES_MAX });
+    const [first, ...others] = frames;
+    for (const frame of others) await this.#keepForLater(frame);
+    const batch = first && this.#keep(await this.#decode(first));
+    const offsets = removed.filter(({ from, to }) => this.#state.nextNeeded(from) < to).flatMap(({ from, to }) => [from, to]);
+    if (offsets.length > 0) await this.#writer.write({ kind: "omit", offsets });
+    return batch;
+  }
+
+  async #keepForLater(frame: Frame): Promise<void> {
+    if (!isCompressed(frame)) this.#keep(await this.#decode(frame));
+    else if (this.#cached.at(frame.baseOffset) === undefined) this.#keep(new CompressedBatch(frame));
+  }
+
+  #passed(frame: Frame): void {
+    if (frame.index >= this.#tail.index) this.#tail = { offset: endOffsetOf(frame), index: indexPlus(frame.index, 1) };
+  }
+
+  async #decode(frame: Frame): Promise<JobBatch> {
+    if (!hasPlainBody(frame)) return new AppendedBatch(frame, await this.#uncompress(frame).catch(toQuireError));
+    // The body of a frame from disk may be a slice of a larger buffer.
+    return new AppendedBatch(frame, laidOut(Buffer.from(frame.body), frame.batch.recordCount, this.#services.records));
+  }
+
+  async #uncompress(frame: Frame): Promise<LaidOut> {
+    const { records, clock, view } = this.#services;
+    const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
+    const { baseOffset, batch } = frame;
+    const body = await (frame.bodyFormat === BodyFormat.kafkaBatch
+      ? records.fromKafka({ baseOffset, baseTimestampMs: batch.baseTimestampMs, body: frame.body }, pause)
+      : records.uncompress(frame));
+    // Until the view is ready, it may lack the topic's setting, and a job that is too large permanently becomes a dead letter.
+    const recordBytesMax = view.ready ? servedBytesMaxOf(view.partitionOf(this.#replica.replicaSetId)?.topic.settings) : limits.largeBatchBytes;
+    return { body, layout: await records.layoutInSlices(body, batch.recordCount, pause, recordBytesMax) };
+  }
+
+  async #readPiece(offset: number): Promise<JobBatch | undefined> {
+    const piece = this.#state.pieceOf(offset);
+    if (piece === undefined) return undefined;
+    const [frame] = await historyOf(this.#replica).read(logIndex(piece.index), logIndex(piece.index), 0);
+    if (frame?.kind !== EntryKind.carriedRecords) throw new QuireError("LOG_CORRUPT", `entry ${piece.index} does not contain the carried record ${offset}`);
+    return this.#keep(new CarriedBatch(frame, piece, this.#services.records));
+  }
+
+  #keep<Batch extends CachedBatch>(batch: Batch): Batch {
+    if (this.#isClosed) return batch;
+    this.#cached.add(batch);
+    if (!(batch instanceof CompressedBatch)) this.#last = batch;
+    return batch;
+  }
+}

@@ -1,0 +1,239 @@
+import { assert } from "../../../../base/assert.js";
+import { QuireError } from "../../../../base/errors.js";
+import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
+import type { TopicPartition } from "../../../cluster/view.js";
+import type { Replica } from "../../../replica/replica-ports.js";
+import { PartitionState } from "../../partition/partition-state.js";
+import { readableOffset } from "../../readable-range.js";
+import { Dispatcher, type DispatcherOwner } from "../dispatch/dispatcher.js";
+import { FlowRunner } from "../flows/flow-runner.js";
+import type { QueueServices } from "../queue-services.js";
+import type { HeldSchedule } from "../queues-port.js";
+import { QueueState } from "../state/queue-state.js";
+import type { QueueStep } from "../state/queue-steps.js";
+import { Abandonment } from "./abandonment.js";
+import type { CachedBatch } from "./job-batch.js";
+import { JobBatches } from "./job-batches.js";
+import { JobIntake } from "./job-intake.js";
+import type { LedQueuePartition } from "./led-partition.js";
+import { ScheduleRunner } from "./schedule-runner.js";
+import { StepWriter } from "./step-writer.js";
+import { Sweeper } from "./sweeper.js";
+
+export interface QueuePartitionOwner {
+  /** Returns the group as this broker serves it across partitions. */
+  groupOf(info: QueueGroupInfo): DispatcherOwner;
+  /** Starts or stops the calls to `tick`. */
+  setTicking(partition: QueuePartition, isTicking: boolean): void;
+  closed(partition: QueuePartition): void;
+}
+
+/** A partition of AMQP queues rests after this many ticks without a change, in which it has freed its caches. */
+const QUIET_TICKS = 5;
+
+/** The queue groups and schedules of one partition during one term in which this broker leads it. */
+export class QueuePartition implements LedQueuePartition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly term: number;
+  readonly replica: Replica;
+  readonly state: QueueState;
+  readonly writer: StepWriter;
+  readonly batches: JobBatches;
+  readonly services: QueueServices;
+  readonly intake: JobIntake;
+  /** By the id of the group. */
+  readonly dispatchers = new Map<number, Dispatcher>();
+  readonly #owner: QueuePartitionOwner;
+  readonly #schedules = new Map<number, ScheduleRunner>();
+  readonly #abandonments = new WeakMap<Dispatcher, Abandonment>();
+  readonly #sweeper: Sweeper;
+  readonly #unwatch: () => void;
+  /** The number of steps of `reconcile` that are not applied yet. */
+  #reconciling = 0;
+  #readableOffset: number;
+  #flows: FlowRunner | undefined;
+  #quietTicks = 0;
+  #isClosed = false;
+
+  constructor({ topic, partition }: TopicPartition, replica: Replica, services: QueueServices, owner: QueuePartitionOwner) {
+    assert(replica.machine instanceof PartitionState && replica.serving, "queue groups belong to a partition that this broker serves");
+    this.topic = topic;
+    this.partition = partition;
+    this.term = replica.term;
+    this.replica = replica;
+    this.state = replica.machine.stateOf(QueueState);
+    this.services = services;
+    this.writer = new StepWriter(replica, this.state, services.clock, () => this.#wake());
+    this.batches = new JobBatches(replica, this.state, services, this.writer);
+    this.intake = new JobIntake(this, this.dispatchers);
+    this.#owner = owner;
+    this.#sweeper = new Sweeper(this);
+    this.#readableOffset = readableOffset(replica);
+    this.#runFlows();
+    // The next leader would hand out the jobs of lingering grants again.
+    this.#unwatch = replica.watch(
+      () => this.#replicaChanged(),
+      () => this.#beforeTransfer(),
+    );
+  }
+
+  get isLed(): boolean {
+    return !this.#isClosed && this.replica.serving && this.replica.term === this.term;
+  }
+
+  get heldSchedules(): HeldSchedule[] {
+    return [...this.#schedules.values()].flatMap(({ held }) => held ?? []);
+  }
+
+  /** Begins and ends groups and schedules as the cluster metadata says. Metadata that this broker has not applied yet changes nothing. */
+  reconcile(): void {
+    if (!this.isLed || this.#reconciling > 0) return;
+    // After the deletion of this topic, the groups and schedules under its name belong to a new one.
+    if (this.services.view.partitionOf(this.replica.replicaSetId) === undefined) return;
+    const { state } = this;
+    const queues = this.services.queues();
+    const groups = queues.groupsOf(this.topic);
+    this.#flows?.nameGroups();
+    for (const [id, dispatcher] of this.dispatchers) {
+      // A group that has begun to serve an AMQP queue needs another dispatcher. The log may show the change before the metadata, which has the rules.
+      if (groups.some((group) => group.id === id && (group.amqp === undefined || dispatcher.limits !== undefined))) continue;
+      this.dispatchers.delete(id);
+      dispatcher.close();
+    }
+    for (const id of state.groups.keys()) if (queues.isDeleted(id)) this.#change({ kind: "end", group: id });
+    for (const info of groups) {
+      const group = state.groups.get(info.id);
+      const serve = { kind: "serve-amqp", group: info.id } as const;
+      if (group !== undefined && info.amqp !== undefined && group.amqp === undefined) this.#change(serve);
+      else if (group !== undefined && !this.dispatchers.has(info.id)) this.dispatchers.set(info.id, new Dispatcher(this, this.#owner.groupOf(info), group));
+      if (info.id <= state.newestGroup) continue;
+      this.#change({
+        kind: "begin",
+        group: info.id,
+        isOrdered: info.settings.orderByKey,
+        from: this.partition < info.latestPartitions ? "latest" : "earliest",
+        ...(state.cancelled.isInherited(info.name) && { keptAs: info.name }),
+        ...(info.startOffsets && { offset: info.startOffsets[this.partition] }),
+      });
+      if (info.amqp !== undefined) this.#change(serve);
+    }
+    if (this.#quietTicks > QUIET_TICKS && !this.#mayRest) this.rouse();
+    this.#reconcileSchedules();
+  }
+
+  /** Does the work that is not urgent. Called every second. */
+  tick(): void {
+    if (!this.isLed) return;
+    let hasConsumers = false;
+    for (const { consumers } of this.dispatchers.values()) {
+      consumers?.tick();
+      hasConsumers ||= consumers?.needsTicks === true;
+    }
+    if (++this.#quietTicks > QUIET_TICKS && this.#mayRest) return this.#owner.setTicking(this, hasConsumers);
+    this.#runFlows()?.tick();
+    this.#sweeper.tick();
+    for (const dispatcher of this.dispatchers.values()) {
+      dispatcher.tick();
+      this.#abandonmentOf(dispatcher).tick();
+    }
+    this.batches.retain(this.#hasWaitingJobs);
+  }
+
+  /** Lets abandoned groups give up the records before `end`, which retention or compaction is about to examine. */
+  async releaseAbandoned(end: number): Promise<void> {
+    for (const dispatcher of [...this.dispatchers.values()]) if (dispatcher.state.unusedSinceMs !== 0) await this.#abandonmentOf(dispatcher).release(end);
+  }
+
+  granted(): void {
+    this.batches.retainNew(this.#hasWaitingJobs);
+    this.rouse();
+  }
+
+  rouse(): void {
+    if (this.#quietTicks > QUIET_TICKS && !this.#isClosed) this.#owner.setTicking(this, true);
+    this.#quietTicks = 0;
+  }
+
+  get #mayRest(): boolean {
+    const { marks, jobIds, pieces } = this.state;
+    if (this.dispatchers.size === 0 || marks.offsets.size + jobIds.size + pieces.length > 0 || this.state.flows?.isEmpty === false) return false;
+    if (this.state.flowEntries.hasBacklog || (this.state.flows?.forgotten.offsets.size ?? 0) > 0) return false;
+    return [...this.dispatchers.values()].every(({ mayRest }) => mayRest);
+  }
+
+  #beforeTransfer(): void {
+    for (const { consumers } of this.dispatchers.values()) consumers?.horizon.withdraw();
+    this.writer.flush();
+  }
+
+  readonly #hasWaitingJobs = ({ from, to }: CachedBatch): boolean => {
+    for (const [id, group] of this.state.groups) {
+      const granting = this.dispatchers.get(id)?.leases.granting.count(from, to) ?? 0;
+      if (group.countUnfinished(from, to) > group.leased.count(from, to) + granting) return true;
+    }
+    return false;
+  };
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#unwatch();
+    this.#flows?.close();
+    for (const part of this.#schedules.values()) part.stop();
+    for (const dispatcher of this.dispatchers.values()) dispatcher.close();
+    const { topic, partition } = this;
+    this.writer.close(
+      new QuireError("LEADER_UNKNOWN", `broker ${this.services.view.self} no longer leads ${topic}/${partition}`, { details: { topic, partition } }),
+    );
+    this.batches.close();
+    this.#owner.closed(this);
+  }
+
+  #runFlows(): FlowRunner | undefined {
+    const { flows } = this.state;
+    this.#flows ??= flows && new FlowRunner(this, this.dispatchers, flows);
+    return this.#flows;
+  }
+
+  #abandonmentOf(dispatcher: Dispatcher): Abandonment {
+    const abandonment = this.#abandonments.get(dispatcher) ?? new Abandonment(dispatcher);
+    this.#abandonments.set(dispatcher, abandonment);
+    return abandonment;
+  }
+
+  #reconcileSchedules(): void {
+    const queues = this.services.queues();
+    if (queues.version < this.state.schedulesVersion) return;
+    for (const id of this.state.occurrences.keys()) if (queues.isDeleted(id)) this.#change({ kind: "end-schedule", schedule: id, version: queues.version });
+    for (const [id, runner] of this.#schedules) if (queues.isDeleted(id) && this.#schedules.delete(id)) runner.stop();
+    for (const schedule of queues.schedulesOf(this.topic)) {
+      if (schedule.partition !== this.partition) continue;
+      const runner = this.#schedules.get(schedule.id);
+      if (runner === undefined) this.#schedules.set(schedule.id, new ScheduleRunner(this, this.intake, schedule));
+      else runner.update(schedule);
+    }
+  }
+
+  #change(step: QueueStep): void {
+    this.#reconciling += 1;
+    this.writer.add(step, () => {
+      this.#reconciling -= 1;
+      if (this.#reconciling === 0) this.services.clock.soon(() => this.reconcile());
+    });
+  }
+
+  #replicaChanged(): void {
+    if (!this.isLed) return this.close();
+    this.rouse();
+    this.#runFlows();
+    const readable = readableOffset(this.replica);
+    if (readable === this.#readableOffset) return;
+    this.#readableOffset = readable;
+    this.#wake();
+  }
+
+  #wake(): void {
+    for (const dispatcher of this.dispatchers.values()) dispatcher.wake();
+  }
+}

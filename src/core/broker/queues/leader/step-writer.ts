@@ -1,0 +1,159 @@
+import { InFlightMap } from "../../../../base/algorithms/in-flight-map.js";
+import { QuireError } from "../../../../base/errors.js";
+import { KIB } from "../../../../base/limits.js";
+import type { Clock, Timer } from "../../../../base/ports.js";
+import { resultBytesOf } from "../../../../base/queues/job-results.js";
+import { EntryKind, type Replica } from "../../../replica/replica-ports.js";
+import { flowStepBytes } from "../flows/flows-port.js";
+import type { StepResult } from "../state/group-steps.js";
+import type { QueueState } from "../state/queue-state.js";
+import { encodeSteps, type QueueStep } from "../state/queue-steps.js";
+
+export type StepOutcome = (outcome: StepResult | Error) => void;
+
+interface Pending {
+  readonly step: QueueStep;
+  readonly done: StepOutcome | undefined;
+}
+
+/** A step for which nobody waits is held back for this time, so that it shares an entry with other steps. */
+const LINGER_MS = 20;
+/** While batches arrive more often than this, the step then waits for the next batch, up to this time in all. It shares that batch's messages and syncs. */
+const BUSY_LINGER_MS = 150;
+/** Steps for fewer offsets than this let batches pass for `FEW_LINGER_MS`. Their entry would slow down the job in that batch, and a failover repeats few jobs. */
+const FEW_OFFSETS = 32;
+const FEW_LINGER_MS = 100;
+/** The pause after a refusal. A leader refuses entries while it tries to transfer its leadership, which may fail. */
+const RETRY_MS = 20;
+/** The approximate maximum size of an entry. */
+const ENTRY_BYTES = 512 * KIB;
+
+const offsetsIn = (step: QueueStep): number => ("offsets" in step ? (step.offsets?.length ?? 0) : 0);
+
+const bytesAtMost = (step: QueueStep): number =>
+  (step.kind === "grant" && step.retries !== undefined ? 80 : 32) * offsetsIn(step) +
+  ("error" in step ? 6 * (step.error?.length ?? 0) : 0) +
+  (step.kind === "settle" ? resultBytesOf(step) : 0) +
+  (step.kind === "flow-ends" ? flowStepBytes(step.ends) : 0) +
+  (step.kind === "flow-mark" ? 80 * step.jobs.length : 0) +
+  ("rows" in step ? step.rows.length : 0) +
+  256;
+
+/** Proposes the steps of one partition in order, many in one entry. A step fails only if the leadership ends. */
+export class StepWriter {
+  readonly #replica: Pick<Replica, "propose">;
+  readonly #state: QueueState;
+  readonly #clock: Clock;
+  readonly #resumed: () => void;
+  #pending: Pending[] = [];
+  readonly #proposed = new InFlightMap<number, readonly Pending[]>();
+  #proposals = 0;
+  #timer: Timer | undefined;
+  /** The monotonic times at which the oldest pending step was added, and at which the last two batches were proposed. */
+  #addedMs = 0;
+  #lastBatchMs = Number.NEGATIVE_INFINITY;
+  #previousBatchMs = Number.NEGATIVE_INFINITY;
+  #isScheduled = false;
+  #isStalled = false;
+  #closed: Error | undefined;
+
+  constructor(replica: Pick<Replica, "propose">, state: QueueState, clock: Clock, resumed: () => void) {
+    this.#replica = replica;
+    this.#state = state;
+    this.#clock = clock;
+    this.#resumed = resumed;
+  }
+
+  /** Whether the replica refuses entries at the moment. */
+  get isStalled(): boolean {
+    return this.#isStalled;
+  }
+
+  get unapplied(): QueueStep[] {
+    return [...this.#proposed.values(), this.#pending].flat().map(({ step }) => step);
+  }
+
+  /** Proposes the step at the end of this turn of the event loop. `done` may be called while an entry is applied. */
+  add(step: QueueStep, done?: StepOutcome): void {
+    if (this.#push(step, done)) this.hurry();
+  }
+
+  /** Proposes the lingering steps at the end of this turn of the event loop. */
+  hurry(): void {
+    if (this.#pending.length === 0 || this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.soon(() => {
+      this.#isScheduled = false;
+      this.flush();
+    });
+  }
+
+  /** Like `add`, for a step that may wait up to `BUSY_LINGER_MS`. */
+  addLater(step: QueueStep, done?: StepOutcome): void {
+    if (!this.#push(step, done) || this.#timer !== undefined) return;
+    this.#addedMs = this.#clock.monotonicMs();
+    const isBusy = this.#addedMs - this.#previousBatchMs < BUSY_LINGER_MS;
+    this.#timer = this.#clock.after(isBusy ? BUSY_LINGER_MS : LINGER_MS, () => this.flush());
+  }
+
+  /** Must be called after a batch was proposed, and not while an entry is applied. */
+  batchProposed(): void {
+    this.#previousBatchMs = this.#lastBatchMs;
+    this.#lastBatchMs = this.#clock.monotonicMs();
+    const waitedMs = this.#lastBatchMs - this.#addedMs;
+    if (waitedMs < LINGER_MS) return;
+    if (waitedMs >= FEW_LINGER_MS || this.#pending.reduce((sum, { step }) => sum + offsetsIn(step), 0) >= FEW_OFFSETS) this.flush();
+  }
+
+  /** Resolves when the step is applied. */
+  write(step: QueueStep): Promise<StepResult> {
+    return new Promise((resolve, reject) => this.add(step, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome))));
+  }
+
+  /** Proposes the pending steps now. Must not be called while an entry is applied, because the replica would then refuse them only later. */
+  flush(): void {
+    if (this.#isStalled) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    while (this.#pending.length > 0 && !this.#isStalled) {
+      let count = 0;
+      for (let bytes = 0; count < this.#pending.length && bytes < ENTRY_BYTES; count++) bytes += bytesAtMost((this.#pending[count] as Pending).step);
+      this.#propose(this.#pending.splice(0, count));
+    }
+  }
+
+  close(error: Error): void {
+    this.#closed = error;
+    this.#timer?.cancel();
+    for (const { done } of this.#pending.splice(0)) done?.(error);
+  }
+
+  #push(step: QueueStep, done: StepOutcome | undefined): boolean {
+    if (this.#closed === undefined) this.#pending.push({ step, done });
+    else done?.(this.#closed);
+    return this.#closed === undefined;
+  }
+
+  #propose(steps: readonly Pending[]): void {
+    const proposal = this.#proposals++;
+    this.#proposed.set(proposal, steps);
+    this.#replica.propose({ kind: EntryKind.queueSteps, body: encodeSteps(steps.map(({ step }) => step)) }, (outcome) => {
+      this.#proposed.delete(proposal);
+      const isRefused = outcome instanceof QuireError && outcome.reason !== "WRITE_OUTCOME_UNKNOWN";
+      if (isRefused && this.#closed === undefined) return this.#retry(steps);
+      const { results } = this.#state;
+      steps.forEach(({ done }, at) => done?.(outcome instanceof Error ? outcome : (results[at] as StepResult)));
+    });
+  }
+
+  #retry(steps: readonly Pending[]): void {
+    this.#pending = [...steps, ...this.#pending];
+    this.#isStalled = true;
+    this.#timer?.cancel();
+    this.#timer = this.#clock.after(RETRY_MS, () => {
+      this.#isStalled = false;
+      this.flush();
+      if (!this.#isStalled) this.#resumed();
+    });
+  }
+}

@@ -1,0 +1,309 @@
+import type { QuireError } from "../../../base/errors.js";
+import { highestOf, type PrioritySet, PriorityShare } from "../../../base/queues/priority-share.js";
+import { hasTenantLimits } from "../../../base/queues/queue-settings.js";
+import type { QueueGroupInfo } from "../../cluster/queue-info.js";
+import type { Dispatcher, DispatcherOwner } from "./dispatch/dispatcher.js";
+import { LeaseDraft } from "./dispatch/lease-draft.js";
+import { type Renewal, Renewals } from "./dispatch/lease-watch.js";
+import { LimitBorrower } from "./limit-borrower.js";
+import type { QueueServices } from "./queue-services.js";
+import type { JobWatcher, Taker } from "./queues-port.js";
+import { TenantBorrower } from "./tenants/tenant-borrower.js";
+import { AMQP_SERVINGS_MAX, WorkerShare } from "./worker-share.js";
+
+/** The number of jobs after which a round of deliveries lets other work run. */
+const JOBS_PER_ROUND = 10_000;
+/** The minimum cost of a lease in a round of an AMQP queue. */
+const JOBS_PER_TURN = 20;
+
+const hasJobs = ({ available, partition }: Dispatcher, among: Taker["partitions"]): boolean => available > 0 && (among?.has(partition.partition) ?? true);
+
+/** One queue group on this broker: matches the jobs of the partitions that the broker leads with the workers that are connected to it. */
+export class LocalQueue implements DispatcherOwner {
+  info: QueueGroupInfo;
+  visits = 0;
+  readonly renewals = new Renewals();
+  readonly watchers = new Set<JobWatcher>();
+  /** By partition. */
+  readonly dispatchers = new Map<number, Dispatcher>();
+  readonly #services: QueueServices;
+  readonly #borrower: LimitBorrower;
+  #tenantBorrower: TenantBorrower | undefined;
+  readonly #share = new PriorityShare();
+  readonly #workerShare: WorkerShare;
+  readonly #takers = new Map<string, { readonly taker: Taker; readonly renewal: Renewal }>();
+  /** The workers that may have room, and the partitions that may have jobs, in the order of their turns. */
+  readonly #hungry = new Set<Taker>();
+  readonly #ready = new Set<Dispatcher>();
+  readonly #woken = new Set<Dispatcher>();
+  readonly #waiters = new Set<() => void>();
+  /** The highest waiting priority after the last round, and the workers whose room has changed since. The other workers need no update while that priority is unchanged. */
+  #highest = -1;
+  readonly #changed = new Set<Taker>();
+  #isScheduled = false;
+
+  constructor(info: QueueGroupInfo, services: QueueServices) {
+    this.info = info;
+    this.#services = services;
+    this.#workerShare = new WorkerShare(info.amqp && AMQP_SERVINGS_MAX);
+    this.#borrower = new LimitBorrower(this, services);
+  }
+
+  get takers(): readonly Taker[] {
+    return [...this.#takers.values()].map(({ taker }) => taker);
+  }
+
+  /** Whether some worker would take a job. */
+  get hasDemand(): boolean {
+    return this.hasWaiters || this.#takers.size > 0;
+  }
+
+  /** Whether a worker without a stream waits for jobs. */
+  get hasWaiters(): boolean {
+    return this.#waiters.size > 0;
+  }
+
+  /** The highest priority of each partition that can hand out jobs now. */
+  get priorities(): PrioritySet {
+    return this.#prioritiesIn(undefined);
+  }
+
+  update(info: QueueGroupInfo): void {
+    if (info === this.info) return;
+    this.info = info;
+    for (const dispatcher of this.dispatchers.values()) dispatcher.wake();
+  }
+
+  takerOf(workerId: string): Taker | undefined {
+    return this.#takers.get(workerId)?.taker;
+  }
+
+  /** Connects a worker, which also renews its leases. The caller must end an earlier connection of the same worker first. */
+  attach(taker: Taker): void {
+    this.visits += 1;
+    this.#takers.set(taker.workerId, { taker, renewal: this.renewals.acquire(taker.workerId) });
+    this.renew(taker.workerId);
+    for (const { leases, consumers } of this.dispatchers.values()) {
+      leases.remind(taker);
+      consumers?.attached(taker);
+    }
+  }
+
+  /** Disconnects a worker. Unless it `hasLeft`, it keeps its leases until they end, because it may still run their jobs. */
+  detach(taker: Taker, hasLeft: boolean): void {
+    if (this.takerOf(taker.workerId) !== taker) return;
+    this.#takers.delete(taker.workerId);
+    this.#hungry.delete(taker);
+    this.#changed.delete(taker);
+    for (const { consumers } of this.dispatchers.values()) consumers?.detached(taker);
+    this.renewals.release(taker.workerId);
+    if (hasLeft) for (const { leases } of this.dispatchers.values()) leases.release(taker.workerId);
+  }
+
+  /** In an AMQP queue, a renewal also ends the lingering of earlier results: it is how a consumer says that its client waits for them. */
+  renew(workerId: string): void {
+    this.renewals.renew(workerId, this.#services.clock.monotonicMs());
+    if (this.info.amqp !== undefined) for (const { partition } of this.dispatchers.values()) partition.writer.hurry();
+    const taker = this.takerOf(workerId);
+    if (taker !== undefined) this.offer(taker);
+  }
+
+  /** Must be called when a worker has got more room. */
+  offer(taker: Taker): void {
+    if (this.takerOf(taker.workerId) !== taker) return;
+    this.#changed.add(taker);
+    if (this.info.amqp === undefined) this.#hungry.add(taker);
+    else for (const { consumers } of this.dispatchers.values()) consumers?.turns.offer(taker);
+    this.#schedule();
+  }
+
+  /** Hands a worker what is available now. */
+  serveNow(taker: Taker): void {
+    this.renewals.acquire(taker.workerId).renewedMs = this.#services.clock.monotonicMs();
+    this.#serve(taker, taker.room);
+    this.renewals.release(taker.workerId);
+  }
+
+  /** Calls `run` once, when jobs are available. The returned function cancels the call. */
+  whenAvailable(run: () => void): () => void {
+    this.visits += 1;
+    this.#waiters.add(run);
+    this.#schedule();
+    return () => this.#waiters.delete(run);
+  }
+
+  added(dispatcher: Dispatcher): void {
+    this.dispatchers.set(dispatcher.partition.partition, dispatcher);
+    for (const taker of this.takers) {
+      dispatcher.leases.remind(taker);
+      dispatcher.consumers?.turns.offer(taker);
+    }
+    this.wake(dispatcher);
+  }
+
+  removed(dispatcher: Dispatcher): void {
+    this.dispatchers.delete(dispatcher.partition.partition);
+    this.#ready.delete(dispatcher);
+    this.#woken.delete(dispatcher);
+  }
+
+  wake(dispatcher: Dispatcher): void {
+    this.#woken.add(dispatcher);
+    this.#schedule();
+  }
+
+  close(error: QuireError): void {
+    this.#borrower.stop();
+    this.#tenantBorrower?.stop();
+    for (const party of [...this.takers, ...this.watchers]) party.end(error);
+    this.#callWaiters();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#services.clock.soon(() => {
+      this.#isScheduled = false;
+      this.#round();
+    });
+  }
+
+  #round(): void {
+    const woken = [...this.#woken];
+    this.#woken.clear();
+    for (const dispatcher of woken) {
+      dispatcher.advance();
+      if (dispatcher.backlog > 0) this.#ready.add(dispatcher);
+    }
+    if (this.info.amqp === undefined) this.#deliver();
+    const isCut = this.info.amqp !== undefined && !this.#deliverInTurns();
+    for (const dispatcher of woken) dispatcher.offered(isCut);
+    const highest = highestOf(this.priorities);
+    this.#tellWaiting(highest);
+    if (highest >= 0) this.#callWaiters();
+    this.#borrower.check();
+    if (!hasTenantLimits(this.info.settings)) return;
+    this.#tenantBorrower ??= new TenantBorrower(this, this.#services);
+    this.#tenantBorrower.check();
+  }
+
+  #tellWaiting(highest: number): void {
+    const { amqp, topic } = this.info;
+    const changed = [...this.#changed];
+    const isNews = highest !== this.#highest;
+    this.#changed.clear();
+    this.#highest = highest;
+    if (amqp === undefined) for (const taker of isNews ? this.takers : changed) taker.waiting(highest);
+    // With one partition, all credit of a consumer is here anyway. A consumer that is not active must not wait for jobs that it will not get.
+    else if (this.#services.view.topic(topic)?.partitions !== 1) {
+      const ready = [...this.#ready].filter(({ available }) => available > 0);
+      for (const taker of this.takers) taker.waiting(ready.some(({ consumers }) => consumers?.turns.mayTake(taker)) ? highest : -1);
+    }
+  }
+
+  /** Distributes the jobs of an AMQP queue among its consumers: one at a time, unless the queue is busy. Returns false if another round must follow. */
+  #deliverInTurns(): boolean {
+    const nowMs = this.#services.clock.monotonicMs();
+    const isReady = (taker: Taker): boolean => this.#isReady(taker, nowMs);
+    this.#workerShare.advance(nowMs);
+    let budget = JOBS_PER_ROUND;
+    for (const dispatcher of [...this.#ready]) {
+      const turns = dispatcher.consumers?.turns;
+      let share = 0;
+      while (turns !== undefined && dispatcher.available > 0) {
+        const taker = turns.next(isReady);
+        if (taker === undefined) break;
+        if (budget <= 0) {
+          this.#schedule();
+          return false;
+        }
+        const { size } = turns;
+        if (size === 1 || this.#workerShare.isBusy) share = Math.max(share, this.#workerShare.of(dispatcher.available, size));
+        const draft = new LeaseDraft();
+        const picked = dispatcher.pick(draft, Math.min(taker.room, size === 1 || this.#workerShare.isBusy ? share : 1));
+        budget -= picked === 0 ? JOBS_PER_ROUND / 10 : Math.max(picked, JOBS_PER_TURN);
+        if (picked === 0) continue;
+        dispatcher.grant(draft, taker);
+        turns.served(taker);
+        this.#workerShare.served();
+        if (this.#ready.delete(dispatcher)) this.#ready.add(dispatcher);
+      }
+    }
+    return true;
+  }
+
+  /** A worker that has stopped renewing would only lose the jobs. */
+  #isReady(taker: Taker, nowMs: number): boolean {
+    const attached = this.#takers.get(taker.workerId);
+    return attached?.taker === taker && taker.room > 0 && nowMs < attached.renewal.renewedMs + taker.leaseMs;
+  }
+
+  /** Spreads the available jobs over the workers that have room. */
+  #deliver(): void {
+    const nowMs = this.#services.clock.monotonicMs();
+    this.#workerShare.advance(nowMs);
+    let budget = JOBS_PER_ROUND;
+    // A worker that is served goes to the end of the set, so this loop can reach it again.
+    for (const taker of this.#hungry) {
+      let available = 0;
+      for (const dispatcher of this.#ready) available += dispatcher.available;
+      if (available === 0) return;
+      if (budget <= 0) return this.#schedule();
+      const share = this.#workerShare.of(available, this.#hungry.size);
+      this.#hungry.delete(taker);
+      if (!this.#isReady(taker, nowMs)) continue;
+      this.#changed.add(taker);
+      budget -= this.#serve(taker, Math.min(taker.room, share)) || JOBS_PER_ROUND;
+      this.#workerShare.served();
+      if (taker.room > 0) this.#hungry.add(taker);
+    }
+  }
+
+  /** Leases up to `countMax` jobs to a worker, by priority across partitions, until one lease is full. Returns how many. */
+  #serve(taker: Taker, countMax: number): number {
+    const drafts = new Map<Dispatcher, LeaseDraft>();
+    let count = 0;
+    let bytes = 0;
+    while (count < countMax && bytes < LeaseDraft.BYTES_MAX) {
+      const priorities = this.#prioritiesIn(taker.partitions);
+      const priority = this.#share.choose(priorities);
+      const dispatcher = this.#nextWith(priority, taker.partitions);
+      if (dispatcher === undefined) break;
+      const draft = drafts.get(dispatcher) ?? new LeaseDraft();
+      drafts.set(dispatcher, draft);
+      draft.hasCompany = count > draft.offsets.length;
+      bytes -= draft.bytes;
+      const before = dispatcher.priorities;
+      const picked = dispatcher.pick(draft, Math.min(countMax - count, this.#share.run(priorities)));
+      this.#share.served(priorities, priority, picked);
+      // A partition whose next job must run alone keeps its turn.
+      if (!draft.isClosed && this.#ready.delete(dispatcher)) this.#ready.add(dispatcher);
+      count += picked;
+      bytes += draft.bytes;
+      if (draft.isFull || (picked === 0 && dispatcher.available > 0 && dispatcher.priorities === before)) break;
+    }
+    for (const [dispatcher, draft] of drafts) if (draft.offsets.length > 0) dispatcher.grant(draft, taker);
+    return count;
+  }
+
+  #prioritiesIn(partitions: Taker["partitions"]): PrioritySet {
+    let priorities = 0;
+    for (const dispatcher of this.#ready) if (hasJobs(dispatcher, partitions)) priorities |= 1 << highestOf(dispatcher.priorities);
+    return priorities;
+  }
+
+  /** Returns the next partition in turn whose highest priority is this one. */
+  #nextWith(priority: number, partitions: Taker["partitions"]): Dispatcher | undefined {
+    for (const dispatcher of this.#ready) {
+      if (dispatcher.backlog === 0) this.#ready.delete(dispatcher);
+      else if (hasJobs(dispatcher, partitions) && highestOf(dispatcher.priorities) === priority) return dispatcher;
+    }
+    return undefined;
+  }
+
+  #callWaiters(): void {
+    const waiters = [...this.#waiters];
+    this.#waiters.clear();
+    for (const run of waiters) run();
+  }
+}

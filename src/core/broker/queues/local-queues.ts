@@ -1,0 +1,315 @@
+import { QuireError } from "../../../base/errors.js";
+import { QUEUES_LEVEL } from "../../../base/feature-level.js";
+import { METADATA_REPLICA_SET, type Offset, offset, type ReplicaSetId } from "../../../base/ids.js";
+import { MIB } from "../../../base/limits.js";
+import { periodically } from "../../../base/periodically.js";
+import type { Timer } from "../../../base/ports.js";
+import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.js";
+import { tenantLimitsOf } from "../../../base/queues/tenant-limits.js";
+import { metadataNotRead, queuesNotEnabled } from "../../../base/refusals.js";
+import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
+import type { TopicPartition, ViewChange } from "../../cluster/view.js";
+import type { Replica } from "../../replica/replica-ports.js";
+import type { SegmentInfo } from "../../storage/log.js";
+import type { ProduceRequest } from "../data-plane-port.js";
+import { confirm } from "../partition/confirm-read.js";
+import type { Deadlines } from "../partition/deadlines.js";
+import { PartitionState } from "../partition/partition-state.js";
+import type { TrafficCounters } from "../partition/partition-traffic.js";
+import type { ServedPartitions } from "../partition/served-partitions.js";
+import { queueClosing } from "./consumers/queue-closer.js";
+import type { Dispatcher } from "./dispatch/dispatcher.js";
+import { answerFlows } from "./flows/flow-requests.js";
+import type { FlowAnswer, FlowKind, FlowRequest } from "./flows/flows-port.js";
+import { BatchCache } from "./leader/batch-cache.js";
+import { carryForCompaction, carryForward } from "./leader/carry-forward.js";
+import type { JobIntake } from "./leader/job-intake.js";
+import { QueuePartition, type QueuePartitionOwner } from "./leader/queue-partition.js";
+import { LimitLender } from "./limit-lender.js";
+import { LocalQueue } from "./local-queue.js";
+import { checksBatches, type Reservation } from "./message-limits/length-admission.js";
+import { type QueueOptions, type QueueServices, queueTime } from "./queue-services.js";
+import { queuesModule } from "./queues-module.js";
+import type { Demand, HeldSchedule, Loan } from "./queues-port.js";
+import { Pollers } from "./receipts/pollers.js";
+import { SharedTurns } from "./shared-turns.js";
+import { SlicedRounds } from "./sliced-rounds.js";
+import { signatureOf, type TenantAnswer, type TenantReport } from "./tenants/permit-messages.js";
+import { TenantLender } from "./tenants/tenant-lender.js";
+
+export interface LocalQueuesOptions extends QueueOptions {
+  readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
+  readonly partitions: ServedPartitions;
+  readonly chunks: QueueServices["chunks"];
+  readonly deadlines: Deadlines;
+  readonly traffic: TrafficCounters;
+  readonly checkRoom: QueueServices["checkRoom"];
+  readonly proposeWaiting: QueueServices["proposeWaiting"];
+}
+
+const FLOWS_CONFIRM_MS = 2_000;
+const CACHE_BYTES = 32 * MIB;
+const EXCERPT_CACHE_BYTES = 16 * MIB;
+const TICK_MS = 1_000;
+
+/** The queue groups and schedules of the partitions that this broker leads. Other partitions cost nothing here. */
+export class LocalQueues implements QueuePartitionOwner {
+  readonly pollers: Pollers;
+  readonly #options: LocalQueuesOptions;
+  readonly #services: QueueServices;
+  readonly #led = new Map<Replica, QueuePartition>();
+  /** The led partitions that do not rest. */
+  readonly #ticking = new Set<QueuePartition>();
+  readonly #queues = new Map<number, LocalQueue>();
+  /** The lenders of this broker as the controller in one term, by group. */
+  #lenders = { term: 0, byGroup: new Map<number, LimitLender>() };
+  readonly #tenantLenders = new Map<number, TenantLender>();
+  readonly #ticks: SlicedRounds<QueuePartition>;
+  readonly #unwatch: () => void;
+  #timer: Timer | undefined;
+  #version = -1;
+  #closed: QuireError | undefined;
+
+  constructor(options: LocalQueuesOptions) {
+    this.#options = options;
+    this.pollers = new Pollers(options.clock);
+    this.#services = {
+      ...options,
+      cache: new BatchCache(CACHE_BYTES),
+      excerptCache: new BatchCache(EXCERPT_CACHE_BYTES),
+      turns: new SharedTurns(options.clock),
+      nowMs: () => queueTime(options),
+    };
+    this.#ticks = new SlicedRounds(options.clock, (partition) => partition.tick());
+    this.#unwatch = options.view.watch((change) => this.#viewChanged(change));
+  }
+
+  /** The groups and schedules in this broker's cluster metadata. */
+  get view(): QueuesView {
+    return this.#options.queues();
+  }
+
+  /** The memory of the decoded batches and their excerpts. */
+  get cacheBytes(): number {
+    return this.#services.cache.bytes + this.#services.excerptCache.bytes;
+  }
+
+  /** The groups that have a partition or a worker on this broker. */
+  get all(): readonly LocalQueue[] {
+    return [...this.#queues.values()];
+  }
+
+  /** The held schedules in the partitions that this broker leads: those that it cannot interpret, then those held longest. */
+  get heldSchedules(): readonly HeldSchedule[] {
+    return [...this.#led.values()].flatMap(({ heldSchedules }) => heldSchedules).sort((a, b) => (a.heldBy?.sinceMs ?? 0) - (b.heldBy?.sinceMs ?? 0));
+  }
+
+  hasGroups(topic: string): boolean {
+    return this.#options.queues().groupsOf(topic).length > 0;
+  }
+
+  /** @throws QuireError GROUP_NOT_FOUND, NOT_READY, SHUTTING_DOWN */
+  queue(id: number): LocalQueue {
+    if (this.#closed !== undefined) throw this.#closed;
+    const queues = this.#options.queues();
+    const info = queues.group(id);
+    if (info !== undefined) return this.groupOf(info);
+    if (queues.isDeleted(id)) throw deleted(`with the id ${id}`);
+    const remedy = "use an id from ConfigureQueue or a token from Take, and try again";
+    throw new QuireError("NOT_READY", `broker ${this.#options.view.self} does not know a queue group with the id ${id} yet; ${remedy}`, { retryAfterMs: 50 });
+  }
+
+  /** @throws QuireError as `queue`, and the errors of a partition that this broker does not serve */
+  dispatcher(group: number, partition: number): Dispatcher {
+    const queue = this.queue(group);
+    const dispatcher = queue.dispatchers.get(partition);
+    if (dispatcher?.partition.isLed === true) return dispatcher;
+    const { topic, name } = queue.info;
+    this.#options.partitions.serving({ topic, partition });
+    throw new QuireError("NOT_READY", `queue group ${name} is just beginning in ${topic}/${partition}; try again in a moment`, {
+      details: { topic, partition, group: name },
+      retryAfterMs: 20,
+    });
+  }
+
+  /** The replica must be serving. @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY */
+  intake(replica: Replica): JobIntake {
+    const { featureLevel, ready } = this.#options.view;
+    if (featureLevel >= QUEUES_LEVEL) return this.#partitionOf(replica).intake;
+    throw ready ? queuesNotEnabled(featureLevel) : new QuireError("NOT_READY", "this broker is catching up with the cluster metadata", { retryAfterMs: 100 });
+  }
+
+  /** @throws QuireError the errors of a partition that this broker does not serve; NOT_READY, SHUTTING_DOWN */
+  async answerFlows(request: FlowRequest): Promise<FlowAnswer<FlowKind>> {
+    const { partitions, deadlines } = this.#options;
+    const led = this.led(request);
+    return await answerFlows(led, request, () => confirm({ partitions, deadlines, confirmMsMax: FLOWS_CONFIRM_MS }, request, led.replica));
+  }
+
+  /** @throws QuireError like `answerFlows` */
+  led(at: TopicPartition): QueuePartition {
+    const { view, partitions } = this.#options;
+    if (this.#closed !== undefined) throw this.#closed;
+    if (!view.ready) throw metadataNotRead(view.self);
+    return this.#partitionOf(partitions.serving(at).replica);
+  }
+
+  /** Admits a new batch to the AMQP queue that owns its topic. @throws QuireError QUEUE_FULL, and as `dispatcher` */
+  reserve(request: ProduceRequest): Reservation | undefined {
+    const info = this.#options.queues().groupsOf(request.topic).find(ownsTopic);
+    if (info?.amqp === undefined) return undefined;
+    // A new leader has the replicated state before it has a dispatcher.
+    const isClosing =
+      this.#partitionOf(this.#options.partitions.serving(request).replica).state.groups.get(info.id)?.amqp?.closure !== undefined ||
+      this.#queues.get(info.id)?.dispatchers.get(request.partition)?.consumers?.closer.isClosing === true;
+    if (isClosing) throw queueClosing(info.amqp);
+    return checksBatches(info) ? this.dispatcher(info.id, request.partition).limits?.admit(request) : undefined;
+  }
+
+  /** Lets the steps that wait in a partition share the sync of a batch that was just proposed. */
+  batchProposed(replica: Replica): void {
+    if (this.#led.size > 0) this.#led.get(replica)?.writer.batchProposed();
+  }
+
+  /** Saves what queue groups need from expired segments. Returns the offset before which retention may delete records. */
+  async beforeRetention(replica: Replica, expired: readonly SegmentInfo[]): Promise<Offset> {
+    const end = expired.at(-1)?.endOffset ?? 0;
+    if (!this.#uses(replica)) return offset(end);
+    const partition = this.#partitionOf(replica);
+    await partition.releaseAbandoned(Math.max(end, replica.logStartOffset));
+    const isQueue = this.view.groupsOf(partition.topic).some(ownsTopic);
+    return offset(await carryForward(partition, expired, isQueue));
+  }
+
+  /** Lets a pass of compaction remove the records before `end` that queue groups no longer need, and free the segments with carried records. */
+  async beforeCompaction(replica: Replica, end: number): Promise<void> {
+    if (!this.#uses(replica)) return;
+    const partition = this.#partitionOf(replica);
+    await partition.releaseAbandoned(end);
+    await carryForCompaction(partition, end);
+  }
+
+  /** Discards the jobs whose records an operator is about to delete. Returns undefined if there are none. */
+  beforeTrim(replica: Replica, before: Offset): Promise<unknown> | undefined {
+    if (!this.#uses(replica)) return undefined;
+    const { state, writer } = this.#partitionOf(replica);
+    return state.nextNeeded(0) < before ? writer.write({ kind: "purge", before }) : undefined;
+  }
+
+  /** Divides the limits of a group. `term` is the term in which this broker is the controller. */
+  lend(term: number, group: number, demands: readonly Demand[]): Loan[] {
+    const { view, clock } = this.#options;
+    const { topic, settings } = this.queue(group).info;
+    if (this.#lenders.term !== term) this.#lenders = { term, byGroup: new Map() };
+    const lender = this.#lenders.byGroup.get(group) ?? new LimitLender(clock.monotonicMs());
+    this.#lenders.byGroup.set(group, lender);
+    const { calendar } = clock;
+    const loans = lender.lend(settings, view.topic(topic)?.partitions ?? 0, demands, clock.monotonicMs(), calendar && clock.wallMs());
+    // The clock of a test cluster must stop for each start, because a leap saves only a few of them.
+    if (calendar !== undefined && settings.rateMax > 0 && demands.some(({ wanted }) => wanted > 0)) {
+      calendar.wakeAt(clock.wallMs() + lender.pauseMs(settings), lender.stopClock);
+    }
+    return loans;
+  }
+
+  /** Like `lend`, for the limits of the group's tenants. */
+  lendPermits(term: number, group: number, reports: readonly TenantReport[]): TenantAnswer[] {
+    const { view, clock } = this.#options;
+    const { topic, settings } = this.queue(group).info;
+    const limits = tenantLimitsOf(settings);
+    const known = this.#tenantLenders.get(group);
+    const lender = known?.term === term && known.signature === signatureOf(limits) ? known : new TenantLender(term, limits, clock);
+    this.#tenantLenders.set(group, lender);
+    return lender.lend(view.topic(topic)?.partitions ?? 0, reports);
+  }
+
+  groupOf(info: QueueGroupInfo): LocalQueue {
+    const queue = this.#queues.get(info.id) ?? new LocalQueue(info, this.#services);
+    this.#queues.set(info.id, queue);
+    queue.update(info);
+    return queue;
+  }
+
+  setTicking(partition: QueuePartition, isTicking: boolean): void {
+    if (isTicking) {
+      this.#ticking.add(partition);
+      this.#timer ??= periodically(this.#options.clock, TICK_MS, () => this.#ticks.begin(this.#ticking));
+    } else if (this.#ticking.delete(partition) && this.#ticking.size === 0) {
+      this.#timer?.cancel();
+      this.#timer = undefined;
+    }
+  }
+
+  closed(partition: QueuePartition): void {
+    this.#led.delete(partition.replica);
+    this.setTicking(partition, false);
+  }
+
+  close(error: QuireError): void {
+    this.#closed = error;
+    this.#unwatch();
+    for (const partition of [...this.#led.values()]) partition.close();
+    for (const queue of this.all) queue.close(error);
+  }
+
+  #viewChanged({ all, leaders }: ViewChange): void {
+    const { view, replicaOf } = this.#options;
+    if (this.#tenantLenders.size > 0 && replicaOf(METADATA_REPLICA_SET)?.serving !== true) this.#tenantLenders.clear();
+    // A broker that has just started may know groups and schedules that were deleted long ago.
+    if (!view.ready || view.featureLevel < QUEUES_LEVEL) {
+      this.#version = -1;
+      return;
+    }
+    const queues = this.#options.queues();
+    // Without the list of changes, declaring queues one by one would take quadratic time.
+    const changed = all || leaders.has(METADATA_REPLICA_SET) ? undefined : queues.changedSince(this.#version);
+    this.#version = queues.version;
+    this.#updateGroups(changed?.map(({ id }) => id) ?? this.#queues.keys());
+    const topics = changed?.flatMap(({ topic }) => view.topic(topic) ?? []) ?? view.topics();
+    const ids = new Set([...topics.flatMap(({ assignments }) => assignments.map(({ replicaSetId }) => replicaSetId)), ...leaders]);
+    for (const id of ids) {
+      const replica = id === METADATA_REPLICA_SET ? undefined : replicaOf(id);
+      if (replica !== undefined && this.#uses(replica)) this.#partitionOf(replica).reconcile();
+    }
+  }
+
+  #updateGroups(ids: Iterable<number>): void {
+    const queues = this.#options.queues();
+    for (const id of ids) {
+      const queue = this.#queues.get(id);
+      if (queue === undefined) continue;
+      const info = queues.group(id);
+      // Partitions do not report while a group has no limits, so the accounts of its lender are out of date.
+      if (!isLimited(queue.info.settings)) this.#lenders.byGroup.delete(id);
+      if (info === undefined || !hasTenantLimits(info.settings)) this.#tenantLenders.delete(id);
+      if (info !== undefined) queue.update(info);
+      else {
+        this.#queues.delete(id);
+        this.#lenders.byGroup.delete(id);
+        queue.close(deleted(queue.info.name));
+      }
+    }
+  }
+
+  #uses(replica: Replica): boolean {
+    const topic = replica.serving && this.#closed === undefined ? this.#options.view.partitionOf(replica.replicaSetId)?.topic.name : undefined;
+    if (topic === undefined) return false;
+    const hasState = replica.machine instanceof PartitionState && replica.machine.hasStateOf(queuesModule);
+    return hasState || this.hasGroups(topic) || this.#options.queues().schedulesOf(topic).length > 0;
+  }
+
+  #partitionOf(replica: Replica): QueuePartition {
+    const known = this.#led.get(replica);
+    if (known?.isLed === true) return known;
+    known?.close();
+    const found = this.#options.view.partitionOf(replica.replicaSetId);
+    const partition = new QueuePartition({ topic: found?.topic.name ?? "", partition: found?.partition.partition ?? 0 }, replica, this.#services, this);
+    this.#led.set(replica, partition);
+    this.setTicking(partition, true);
+    return partition;
+  }
+}
+
+const ownsTopic = ({ amqp }: QueueGroupInfo): boolean => amqp?.ownsTopic === true;
+
+const deleted = (name: string): QuireError => new QuireError("GROUP_NOT_FOUND", `the queue group ${name} was deleted, or its topic was`);

@@ -1,0 +1,55 @@
+import { queueLimits } from "../../../base/limits.js";
+import type { LocalQueue } from "./local-queue.js";
+import type { QueueReport, Totals } from "./queues-port.js";
+import { noTotals } from "./state/group-state.js";
+
+/** A report names at most this many workers, those with the most jobs first. */
+const WORKERS_MAX = 100;
+
+/** Describes a group in the partitions that this broker leads. A partition whose log cannot be read at the moment is left out. */
+export async function reportOf(queue: LocalQueue): Promise<QueueReport> {
+  const group = queue.info.id;
+  const parts: QueueReport[] = [];
+  for (const dispatcher of [...queue.dispatchers.values()]) {
+    const counts = await dispatcher.counter.count().catch(() => undefined);
+    if (counts === undefined || !dispatcher.partition.isLed) continue;
+    const workers = [...dispatcher.state.leases.values()].map(({ worker, size }) => ({ id: worker, description: "", running: size }));
+    parts.push({ group, partitions: [dispatcher.partition.partition], fullPartitions: Number(dispatcher.isFull), workers, ...counts });
+  }
+  const workers = queue.takers.map(({ workerId, description }) => ({ id: workerId, description, running: 0 }));
+  if (queue.hasWaiters) workers.push({ id: "take", description: "calls that wait in Take", running: 0 });
+  if (workers.length > 0) parts.push({ ...sumReports(group, []), workers });
+  // A broker may lead thousands of idle queues, each with one partition and nothing to add up.
+  const [only] = parts;
+  return parts.length === 1 && only?.workers.length === 0 ? only : sumReports(group, parts);
+}
+
+export function sumReports(group: number, reports: readonly QueueReport[]): QueueReport {
+  // The report of an earlier release lacks the numbers of filters.
+  const sum = (of: (report: QueueReport) => number | undefined): number => reports.reduce((total, report) => total + (of(report) ?? 0), 0);
+  const workers = new Map<string, QueueReport["workers"][number]>();
+  for (const { id, description, running } of reports.flatMap((report) => report.workers)) {
+    const known = workers.get(id);
+    workers.set(id, { id, description: description || (known?.description ?? ""), running: running + (known?.running ?? 0) });
+  }
+  const totals = noTotals();
+  for (const name of Object.keys(totals) as (keyof Totals)[]) totals[name] = sum((report) => report.totals[name]);
+  return {
+    group,
+    waiting: sum((report) => report.waiting),
+    delayed: sum((report) => report.delayed),
+    blocked: sum((report) => report.blocked),
+    running: sum((report) => report.running),
+    retrying: sum((report) => report.retrying),
+    dead: sum((report) => report.dead),
+    heldKeys: sum((report) => report.heldKeys),
+    unwrittenDeadLetters: sum((report) => report.unwrittenDeadLetters),
+    fullPartitions: sum((report) => report.fullPartitions),
+    unfiltered: sum((report) => report.unfiltered),
+    partitions: reports.flatMap(({ partitions }) => partitions),
+    waitingByPriority: Array.from({ length: queueLimits.priority + 1 }, (_, priority) => sum((report) => report.waitingByPriority[priority] ?? 0)),
+    oldestWaitingMs: reports.reduce((oldest, report) => Math.max(oldest, report.oldestWaitingMs), 0),
+    totals,
+    workers: [...workers.values()].sort((a, b) => b.running - a.running).slice(0, WORKERS_MAX),
+  };
+}

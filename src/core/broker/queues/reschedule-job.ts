@@ -1,0 +1,65 @@
+import { QuireError } from "../../../base/errors.js";
+import { FETCHED_JOBS_LEVEL } from "../../../base/feature-level.js";
+import { queueLimits } from "../../../base/limits.js";
+import { readableOffset } from "../readable-range.js";
+import type { Dispatcher } from "./dispatch/dispatcher.js";
+import { currentJob } from "./ids/current-job.js";
+import { timeUnknown } from "./queue-services.js";
+import type { PartitionRequest } from "./queues-port.js";
+
+/** The other half of the histories is left for failures. */
+const HISTORY_BYTES_MAX = queueLimits.triedBytesPerPartition / 2;
+
+/** Gives a job another due time in one group. Returns false if the job has begun or ended. @throws QuireError NOT_READY, QUOTA_EXCEEDED */
+export async function rescheduleJob(dispatcher: Dispatcher, request: PartitionRequest<"reschedule">, { isImported = false } = {}): Promise<boolean> {
+  const { partition, state, leases, filter, unfit, counter } = dispatcher;
+  const offset = request.offset ?? currentJob(partition, state, request.jobId ?? "");
+  if (offset === undefined || offset >= partition.replica.highWatermark) return false;
+  const isPostponed = !isImported && (request.delayMs > 0 || request.deliverAtMs > partition.services.nowMs());
+  const isMovable = (): boolean => (state.leased.has(offset) || leases.granting.has(offset) ? isPostponed : state.isWaiting(offset));
+  if (!isMovable()) return false;
+  if (offset >= readableOffset(partition.replica)) throw notReady(dispatcher, offset, "waits for an open transaction");
+  const batch = await partition.batches.load(offset);
+  if (dispatcher.isClosed) throw notReady(dispatcher, offset, "has a new leader");
+  if (batch === undefined || !isMovable()) return false;
+  const at = batch.positionOf(offset);
+  const job = batch.job(at);
+  const history = state.tried.get(offset);
+  if (job?.isDuplicate === true || partition.state.flows?.blocked.has(offset) === true || partition.state.flowEntries.isBacklogged(offset, job)) return false;
+  if (leases.granting.has(offset)) partition.writer.flush();
+  if (unfit.has(offset) || leases.granting.has(offset) || leases.fetched.isAwaited(offset)) throw notReady(dispatcher, offset, "is being changed");
+  // A filter leaves jobs with a history alone. An imported job has passed the filter of its source, and an unused copy runs none.
+  if (history === undefined && !isImported && !filter.hasPassed(offset)) throw notReady(dispatcher, offset, "has not passed the filter yet");
+  const nowMs = partition.services.nowMs();
+  if (nowMs === 0) throw timeUnknown();
+  const dueMs = Math.max(nowMs + request.delayMs, request.deliverAtMs);
+  // A job that is due already keeps its place.
+  if (dueMs === nowMs && (history?.dueMs ?? job?.dueMs ?? 0) <= nowMs) return true;
+  if (history === undefined && !isImported && state.tried.bytes >= HISTORY_BYTES_MAX) throw full(dispatcher);
+  if (state.leased.has(offset) && !(await leases.fetched.takeBack(offset))) return false;
+  const key = state.isOrdered ? (job?.key ?? batch.key(at)) : 0;
+  const { count } = await unfit.withhold(offset, {
+    kind: "reschedule",
+    group: request.group,
+    offsets: [offset],
+    dueMs,
+    priority: job?.priority ?? 0,
+    key,
+    ...(partition.services.view.featureLevel >= FETCHED_JOBS_LEVEL && { forgetsRelease: true }),
+  });
+  counter.recount(offset);
+  return count > 0;
+}
+
+const notReady = ({ partition: { topic, partition } }: Dispatcher, offset: number, why: string): QuireError =>
+  new QuireError("NOT_READY", `the job at offset ${offset} of ${topic}/${partition} ${why}; try again in a moment`, {
+    details: { topic, partition },
+    retryAfterMs: 20,
+  });
+
+const full = ({ partition: { topic, partition }, state: { tried } }: Dispatcher): QuireError =>
+  new QuireError(
+    "QUOTA_EXCEEDED",
+    `${tried.all.size} rescheduled or failed jobs of ${topic}/${partition} take ${tried.bytes} bytes, and the limit is ${HISTORY_BYTES_MAX}; send a job that replaces this one instead`,
+    { details: { limit: HISTORY_BYTES_MAX, bytes: tried.bytes }, retryAfterMs: 1_000 },
+  );

@@ -1,0 +1,97 @@
+import { unreachable } from "../../../../base/assert.js";
+
+export interface ConsumerTerms {
+  readonly priority: number;
+  readonly isExclusive: boolean;
+}
+
+/** The decision to delete a queue. See `QueueCloser`. */
+export interface Closure {
+  readonly ifEmpty: boolean;
+  /** The number of ready messages at the decision. */
+  readonly ready: number;
+}
+
+/** The steps of a group that serves an AMQP queue. From feature level 9 on. */
+export type AmqpStep = { readonly group: number } /** Creates `GroupState.amqp`, like each of the other steps. */ & (
+  | { readonly kind: "serve-amqp" }
+  /** Refused if the new or a present consumer is exclusive. `autoDelete` needs feature level 10. */
+  | ({ readonly kind: "join"; readonly worker: string; readonly autoDelete?: true } & ConsumerTerms)
+  | { readonly kind: "leave"; readonly worker: string }
+  | ({ readonly kind: "horizon" } & Horizons)
+  /** Final. From feature level 10 on. */
+  | { readonly kind: "close"; readonly closure: Closure }
+);
+
+/** Offsets by priority. A missing one is 0. See `SendHorizon`. */
+export interface Horizons {
+  /** A leader may send the jobs before these offsets before their lease is committed. */
+  readonly earlyBefore: readonly number[];
+  /** An earlier leader may have sent the jobs before these offsets. */
+  readonly doubtfulBefore: readonly number[];
+}
+
+export interface SavedAmqpGroup extends Horizons {
+  readonly consumers: readonly (readonly [string, ConsumerTerms])[];
+  readonly closure?: Closure;
+  readonly endsWithoutConsumers?: true;
+}
+
+/** The additional replicated state of a group that serves an AMQP queue. */
+export class AmqpGroupState {
+  /** By the id of the worker, in the order in which they have joined. */
+  readonly consumers: Map<string, ConsumerTerms>;
+  horizons: Horizons;
+  closure: Closure | undefined;
+  /** Whether the queue is an auto-delete queue that has had a consumer. */
+  endsWithoutConsumers: boolean;
+
+  constructor({ consumers, closure, endsWithoutConsumers, ...horizons }: SavedAmqpGroup = { consumers: [], earlyBefore: [], doubtfulBefore: [] }) {
+    this.consumers = new Map(consumers);
+    this.horizons = horizons;
+    this.closure = closure;
+    this.endsWithoutConsumers = endsWithoutConsumers === true;
+  }
+
+  /** An exclusive consumer is the only one. */
+  get hasExclusive(): boolean {
+    return this.consumers.size === 1 && this.consumers.values().next().value?.isExclusive === true;
+  }
+
+  /** Returns false if the step is refused. */
+  apply(step: AmqpStep): boolean {
+    switch (step.kind) {
+      case "serve-amqp":
+        return true;
+      case "join":
+        this.endsWithoutConsumers ||= step.autoDelete === true;
+        return this.#join(step.worker, { priority: step.priority, isExclusive: step.isExclusive });
+      case "leave":
+        return this.consumers.delete(step.worker);
+      case "horizon":
+        this.horizons = { earlyBefore: step.earlyBefore, doubtfulBefore: step.doubtfulBefore };
+        return true;
+      case "close":
+        this.closure ??= step.closure;
+        return true;
+      default:
+        return unreachable(step);
+    }
+  }
+
+  save(): SavedAmqpGroup {
+    return {
+      consumers: [...this.consumers],
+      ...this.horizons,
+      ...(this.closure && { closure: this.closure }),
+      ...(this.endsWithoutConsumers && { endsWithoutConsumers: true }),
+    };
+  }
+
+  #join(worker: string, terms: ConsumerTerms): boolean {
+    if (this.consumers.has(worker)) return true;
+    if (this.hasExclusive || (terms.isExclusive && this.consumers.size > 0)) return false;
+    this.consumers.set(worker, terms);
+    return true;
+  }
+}

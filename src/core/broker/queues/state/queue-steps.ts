@@ -1,0 +1,252 @@
+/**
+ * The steps that change the state of queue groups. An entry of kind `queueSteps` is a version byte and a list of steps as JSON, with `offsets` as differences.
+ * A step is checked when it is applied, because other steps may have been applied since the leader chose it. It then skips the offsets that it does not fit.
+ */
+
+import type { EncodedResults } from "../../../../base/queues/job-results.js";
+import { fromDifferences, toDifferences } from "../../formats/bytes.js";
+import { corruptEntry, readEntrySteps } from "../../formats/corrupt-entry.js";
+import { checkVersion } from "../../formats/job-index.js";
+import type { BacklogStep, FlowStep, ImportFlowsStep, NameGroupStep } from "../flows/flow-steps.js";
+import type { FinishedStep } from "../results/finished-steps.js";
+import type { TenantStep } from "../tenants/tenant-state.js";
+import type { AmqpStep } from "./amqp-group-state.js";
+import type { DeadlineStep, LeaseDeadlines } from "./lease-deadlines.js";
+import type { OwnRetries } from "./own-retries.js";
+import type { PassScheduleStep } from "./scheduled-jobs.js";
+
+/** Only the group of an AMQP queue uses the last two. */
+export const DEAD_REASONS = ["failed", "rejected", "lost", "expired", "unreadable", "maxlen", "delivery_limit"] as const;
+export type DeadReason = (typeof DEAD_REASONS)[number];
+
+export interface DeadLetter {
+  readonly attempts: number;
+  /** Undefined for an older dead letter, whose reason and error are only in the dead-letter topic. */
+  readonly reason: DeadReason | undefined;
+  readonly error: string;
+  readonly timeMs: number;
+  /** The key whose later records the dead letter holds back, or 0. */
+  readonly heldKey: number;
+}
+
+/** The progress of a group in a backup. The ranges contain the dead letters. */
+export interface FinishedJobs {
+  readonly finished: readonly (readonly [from: number, to: number])[];
+  readonly deadLetters: readonly (DeadLetter & { readonly offset: number })[];
+}
+
+/** Leases waiting jobs to a worker. `offsets` are sorted. `priorities` is absent if all are 0, and `keys` if the group is not ordered. */
+export interface GrantStep {
+  readonly kind: "grant";
+  readonly group: number;
+  readonly lease: number;
+  readonly worker: string;
+  readonly leaseMs: number;
+  readonly offsets: readonly number[];
+  readonly priorities?: readonly number[] | undefined;
+  readonly keys?: readonly number[] | undefined;
+  /** The time of the grant, in a group with a rate. From feature level 9 on. */
+  readonly startMs?: number;
+  /** From feature level 9 on. */
+  readonly retries?: readonly OwnRetries[] | undefined;
+  /** In a group with limits for each tenant: the tenant of each job, and the time of the grant if their rate is slow. From feature level 9 on. */
+  readonly tenants?: readonly number[] | undefined;
+  readonly tenantStartMs?: number | undefined;
+  readonly deadlines?: LeaseDeadlines | undefined;
+}
+
+/**
+ * How the lease of a job ends.
+ * - `done`: the job is finished.
+ * - `failed`: the handler has failed.
+ * - `postponed`: the handler has run, and the job runs again without a failure.
+ * - `released`: the worker has not started the job, so the attempt does not count.
+ * - `lost`: the worker has not renewed the lease.
+ */
+export type Ending = "done" | "failed" | "postponed" | "released" | "lost";
+
+/** Ends the lease of some jobs. Without `offsets`, of all jobs that the lease still has. */
+export interface SettleStep {
+  readonly kind: "settle";
+  readonly group: number;
+  readonly lease: number;
+  readonly ending: Ending;
+  readonly offsets?: readonly number[];
+  /** The time of the next attempt. Default: immediately. */
+  readonly dueMs?: number;
+  /** With `done`, why the jobs have no results. */
+  readonly error?: string;
+  /** With `done`, in the order of `offsets`. From feature level 9 on, like `stack`. */
+  readonly results?: EncodedResults;
+  readonly stack?: string;
+  /** Set if the jobs become dead letters instead of waiting again. */
+  readonly deadReason?: DeadReason;
+  /** Whether an earlier leader may have sent the lease without committing it. */
+  readonly mayBeUncommitted?: boolean;
+  /** Whether a success is still accepted, as it is after `lost`. From feature level 9 on. */
+  readonly awaitsResult?: boolean;
+}
+
+interface JobsStep<Kind> {
+  readonly kind: Kind;
+  readonly group: number;
+  readonly offsets: readonly number[];
+}
+
+/** Changes the dead letters that hold keys as the source of this copy has done. From feature level 9 on. */
+export interface FollowDeadStep {
+  readonly kind: "follow-dead";
+  readonly group: number;
+  /** Jobs without a history that become such dead letters. */
+  readonly held: FinishedJobs["deadLetters"];
+  /** Dead letters that become jobs without a history, which a `follow` step can finish. */
+  readonly retried: readonly number[];
+  readonly freed: readonly number[];
+}
+
+/** The part of a job's history that travels to a copy. */
+export interface CopiedAttempts extends Readonly<Record<"offset" | "dueMs" | "attempts" | "failures" | "lostLeases", number>> {
+  readonly holdsKey: boolean;
+  readonly mayExpire: boolean;
+}
+
+/** Gives waiting jobs the histories that they have in the source of this copy. From feature level 10 on. */
+export interface FollowAttemptsStep {
+  readonly kind: "follow-attempts";
+  readonly group: number;
+  readonly jobs: readonly (CopiedAttempts & { readonly priority: number; readonly key: number })[];
+}
+
+/** Finishes untouched records that do not match the filter of the group, and notes how far the leader has examined the log. From feature level 9 on. */
+export interface FilterStep {
+  readonly kind: "filter";
+  readonly group: number;
+  /** See `QueueGroupInfo.filterVersion`. */
+  readonly version: number;
+  readonly before: number;
+  /** The start and the end of each range of such records, in rising order. */
+  readonly offsets: readonly number[];
+}
+
+interface Kept {
+  /** The name of the group in `CancelledJobs`. From feature level 10 on. */
+  readonly keptAs?: string;
+}
+
+/** Applies the record index of a batch that came from the object store. From feature level 10 on. */
+export interface IndexAttachedStep {
+  readonly kind: "index-attached";
+  /** The step has no effect if the log ends elsewhere, because marks and job ids must be added in the order of their offsets. */
+  readonly end: number;
+  readonly baseOffset: number;
+  readonly acceptedTimeMs: number;
+  /** A job index in base64. */
+  readonly rows: string;
+}
+
+export type GroupStep =
+  | GrantStep
+  | SettleStep
+  | FilterStep
+  | DeadlineStep
+  /** Finishes waiting jobs without running them. `discarded` exists from feature level 9 on. */
+  | (JobsStep<"skip"> & { readonly why: "duplicate" | "expired" | "discarded" })
+  /** Makes waiting jobs dead letters. */
+  | (JobsStep<"condemn"> & { readonly reason: DeadReason; readonly error: string })
+  /** Finishes dead letters that their topic has acknowledged. With `forgets`, from feature level 9 on, the group does not list them. */
+  | (JobsStep<"bury"> & { readonly holdsKeys: boolean; readonly forgets?: boolean })
+  /** Lets dead letters wait again. */
+  | (JobsStep<"revive"> & { readonly priorities: readonly number[]; readonly keys: readonly number[] })
+  /** Removes dead letters from the list. */
+  | JobsStep<"forget">
+  /** Finishes waiting jobs. A running job is finished when its lease ends. */
+  | (JobsStep<"cancel"> & Kept)
+  /** Gives waiting jobs a history with another due time. From feature level 9 on. */
+  | (JobsStep<"reschedule"> & {
+      readonly dueMs: number;
+      readonly priority: number;
+      readonly key: number;
+      /** A job without attempts gives up its key, like one that no worker has fetched. From feature level 10 on. */
+      readonly forgetsRelease?: true;
+    })
+  /** Counts the jobs before an offset as done, because they are finished in the source of this copy. From feature level 6 on. */
+  | {
+      readonly kind: "follow";
+      readonly group: number;
+      readonly before: number;
+      /** The start and the end of each further range of such jobs, in rising order. From feature level 9 on. */
+      readonly offsets?: readonly number[];
+    }
+  | FollowDeadStep
+  | FollowAttemptsStep
+  | TenantStep
+  /** Finishes jobs whose records a restore will append. From feature level 6 on. `from`, of level 10, includes the attached records from that offset on. */
+  | (FinishedJobs & { readonly kind: "restore"; readonly group: number; readonly from?: number })
+  /** Discards all jobs that wait. */
+  | ({ readonly kind: "drain"; readonly group: number } & Kept);
+
+/** Discards the dead letters of a range, and its jobs that are due by `dueByMs`, unless a worker has used the group again. From feature level 9 on. */
+export interface AbandonStep {
+  readonly kind: "abandon";
+  readonly group: number;
+  readonly from: number;
+  readonly to: number;
+  readonly dueByMs: number;
+}
+
+export type QueueStep =
+  | GroupStep
+  | FlowStep
+  | ImportFlowsStep
+  | BacklogStep
+  | NameGroupStep
+  | FinishedStep
+  | AbandonStep
+  | IndexAttachedStep
+  | AmqpStep
+  /** Sets `GroupState.unusedSinceMs` and `unusedUntilMs`. From feature level 9 on. */
+  | { readonly kind: "unused"; readonly group: number; readonly sinceMs: number; readonly untilMs: number }
+  /** With `offset`, a group from `earliest` skips the records before it. That field is from feature level 9 on. */
+  | (Kept & {
+      readonly kind: "begin";
+      readonly group: number;
+      readonly isOrdered: boolean;
+      readonly from: "earliest" | "latest";
+      readonly offset?: number | undefined;
+    })
+  | { readonly kind: "end"; readonly group: number }
+  /** Removes the marks of finished records in a range. With `dueByMs`, also those of records that were due by then and that no group needs. */
+  | { readonly kind: "sweep"; readonly from: number; readonly to: number; readonly dueByMs?: number }
+  /** Removes the job ids of finished records whose deduplication has ended. With `keepsDead`, from feature level 9 on, not those of dead letters. */
+  | { readonly kind: "sweep-ids"; readonly nowMs: number; readonly keepsDead?: boolean }
+  /** Discards everything about the records before an offset, because an operator deletes them. */
+  | { readonly kind: "purge"; readonly before: number }
+  /** Forgets offsets whose records compaction had removed before a group began. `offsets` has the start and the end of each range. From feature level 6 on. */
+  | {
+      readonly kind: "omit";
+      readonly offsets: readonly number[];
+      /** The records exist, and only the object store knows that they are aborted. From feature level 9 on. */
+      readonly areAborted?: true;
+    }
+  | PassScheduleStep
+  /** Forgets the last occurrence of a schedule that the `QueuesView` of this version no longer has. */
+  | { readonly kind: "end-schedule"; readonly schedule: number; readonly version: number };
+
+const VERSION = 1;
+
+const mapOffsets = (step: QueueStep, map: (offsets: readonly number[]) => number[]): QueueStep =>
+  "offsets" in step && step.offsets !== undefined && step.offsets.length > 1 ? { ...step, offsets: map(step.offsets) } : step;
+
+export function encodeSteps(steps: readonly QueueStep[]): Buffer {
+  return Buffer.from(String.fromCharCode(VERSION) + JSON.stringify(steps.map((step) => mapOffsets(step, toDifferences))));
+}
+
+/** @throws QuireError UNSUPPORTED for the entry of a newer release; LOG_CORRUPT */
+export function decodeSteps(body: Buffer): QueueStep[] {
+  checkVersion("an entry of queue groups", body[0] ?? 0, VERSION);
+  return readEntrySteps(body).map((step) => {
+    if ("offsets" in step && !(Array.isArray(step.offsets) && step.offsets.every(Number.isInteger)))
+      throw corruptEntry("the offsets of a step are not numbers");
+    return mapOffsets(step as QueueStep, fromDifferences);
+  });
+}

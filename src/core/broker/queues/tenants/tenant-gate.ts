@@ -1,0 +1,261 @@
+import { NO_FLOAT64S } from "../../../../base/empty-arrays.js";
+import { queueLimits } from "../../../../base/limits.js";
+import { type TenantLimits, tenantLimitsOf } from "../../../../base/queues/tenant-limits.js";
+import type { DispatcherGroup } from "../dispatch/dispatcher-group.js";
+import { Excerpt } from "../dispatch/excerpt.js";
+import type { JobLoader } from "../dispatch/job-loader.js";
+import type { UnfitJobs } from "../dispatch/unfit-jobs.js";
+import { type JobBatch, withRecord } from "../leader/job-batch.js";
+import type { LedQueuePartition } from "../leader/led-partition.js";
+import type { GroupState } from "../state/group-state.js";
+import { packRows, RECALL, readRows, signatureOf, type TenantAnswer, type TenantReport } from "./permit-messages.js";
+import { tenantInOptions, tenantOfKey } from "./tenant-id.js";
+import { DEMAND_MAX, type Identity, TenantLanes, WINDOW } from "./tenant-lanes.js";
+import { Count, TenantLedger } from "./tenant-ledger.js";
+import { BURST_MS, intervalOf } from "./tenant-rates.js";
+import type { TenantObserver, TenantState } from "./tenant-state.js";
+import { tenantTime } from "./tenant-steps.js";
+
+export interface GateOwner {
+  readonly partition: LedQueuePartition;
+  readonly group: DispatcherGroup;
+  readonly state: GroupState;
+  wake(): void;
+}
+
+/** The reports to one lender. */
+interface Session {
+  readonly id: number;
+  sequence: number;
+  unanswered: TenantReport | undefined;
+  /** The tenants whose replicated times are not reported yet. */
+  timed: Float64Array;
+  /** The number of claims that must be reported until the lender knows all running jobs. */
+  owedClaims: number;
+}
+
+/** Lets the jobs of one group and partition begin only with a permit of their tenant. Exists while the group has limits for each tenant. */
+export class TenantGate implements TenantObserver {
+  readonly #owner: GateOwner;
+  readonly #loader: JobLoader;
+  readonly #unfit: UnfitJobs;
+  readonly #state: TenantState;
+  readonly #ledger = new TenantLedger();
+  /** The tenants whose pauses are not reported yet. */
+  readonly #paused = new Set<number>();
+  #limits: TenantLimits;
+  #lanes: TenantLanes | undefined;
+  #session: Session | undefined;
+  /** The tenants with lines that the lender may not know of. */
+  #unclaimed: Float64Array = NO_FLOAT64S;
+  #lender = 0;
+  /** The monotonic time until which permits may be used. */
+  #validUntilMs = 0;
+  #expectsAnswer = false;
+
+  constructor(owner: GateOwner, loader: JobLoader, unfit: UnfitJobs) {
+    this.#owner = owner;
+    this.#loader = loader;
+    this.#unfit = unfit;
+    this.#limits = tenantLimitsOf(owner.group.info.settings);
+    this.#state = owner.state.useTenants();
+    this.#state.observer = this;
+    for (const { jobs } of owner.state.leases.values()) for (const tenant of jobs.tenants ?? []) this.#ledger.change(tenant, Count.running, 1);
+  }
+
+  /** Whether the next report should be sent without delay. */
+  get hasNews(): boolean {
+    const session = this.#session;
+    if (session === undefined || session.sequence < 2 || this.#expectsAnswer) return true;
+    return this.#ledger.changes + this.#paused.size + session.timed.length + this.#unclaimed.length > 0;
+  }
+
+  /** Whether the lender may have permits or recalls for the partition. */
+  get isWaiting(): boolean {
+    return this.#lanes?.hasLines === true;
+  }
+
+  get isFull(): boolean {
+    return this.#state.size >= queueLimits.tenantsPerPartition;
+  }
+
+  /** Returns new lanes. The lender learns that the former ones want nothing when its permits for them come back. */
+  build(): TenantLanes {
+    this.#ledger.giveBackAll();
+    this.#lanes = new TenantLanes(this.#ledger, () => this.#isValid && !this.isFull);
+    return this.#lanes;
+  }
+
+  /** Finds the tenants of further jobs. */
+  advance(): void {
+    const limits = tenantLimitsOf(this.#owner.group.info.settings);
+    if (signatureOf(limits) !== signatureOf(this.#limits)) this.#endSession();
+    this.#limits = limits;
+    const loaded = this.#loader.take("tenants");
+    if (!this.#unfit.isFull && this.#lanes?.sort((offset, slot) => this.#identify(offset, slot, loaded))) this.#expectsAnswer = true;
+  }
+
+  /** Called every second. */
+  tick(): void {
+    const { isFull } = this.#owner.state;
+    if (this.#lanes === undefined || this.#lanes.isTriedOnly === isFull) return;
+    this.#lanes.isTriedOnly = isFull;
+    if (isFull) this.#ledger.giveBackAll();
+    else this.#unclaimed = this.#lanes.tenants();
+  }
+
+  close(): void {
+    if (this.#state.observer === this) this.#state.observer = undefined;
+  }
+
+  /** Returns the next report, and the number of its rows. `newSession` must rise with each call. */
+  report(rowsMax: number, newSession: number): { readonly report: TenantReport; readonly rows: number } {
+    this.#session ??= this.#beginSession(newSession);
+    const session = this.#session;
+    if (session.unanswered !== undefined) return { report: session.unanswered, rows: rowsMax };
+    // Times precede claims, because a claim may free a permit that a pause or a start forbids.
+    const times = this.#takeTimes(session, rowsMax);
+    const claims: number[] = [];
+    let rows = times.length / 3;
+    const unclaimed = this.#unclaimed.subarray(0, Math.max(0, rowsMax - rows - this.#ledger.changes));
+    for (const tenant of unclaimed) this.#ledger.touch(tenant);
+    this.#unclaimed = after(this.#unclaimed, unclaimed.length);
+    for (; rows < rowsMax && this.#ledger.changes > 0; rows++, session.owedClaims--) this.#ledger.reportNext(claims, this.#lanes);
+    const { partition, term } = this.#owner.partition;
+    this.#expectsAnswer = false;
+    session.unanswered = {
+      partition,
+      term,
+      session: session.id,
+      sequence: session.sequence,
+      lender: this.#lender,
+      limits: signatureOf(this.#limits),
+      isComplete: session.timed.length === 0 && session.owedClaims <= 0,
+      times: packRows(times),
+      claims: packRows(claims),
+    };
+    return { report: session.unanswered, rows };
+  }
+
+  answered(report: TenantReport, { lender, status, permits }: TenantAnswer, validUntilMs: number): void {
+    const session = this.#session;
+    // A former controller may not know yet that another one lends.
+    if (session?.unanswered !== report || lender < this.#lender) return;
+    this.#lender = lender;
+    if (status === "unknown") return this.#endSession();
+    session.unanswered = undefined;
+    session.sequence += 1;
+    readRows(permits, (next) => this.#adopt(next(), next()));
+    const hasWork = status === "open" && this.#ledger.changes < WINDOW && this.#lanes?.widen() === true;
+    if (hasWork || permits !== "" || !this.#isValid) this.#owner.wake();
+    this.#expectsAnswer ||= status === "more";
+    this.#validUntilMs = validUntilMs;
+  }
+
+  /** Returns the function to call when the lease of a draft with these tenants is applied or has failed. */
+  granting(tenants: readonly number[]): (refused: number) => void {
+    return (refused) => {
+      // A concurrency counts permits and running jobs alike, so a start is no news unless the tenant may want further permits.
+      const isNews = refused > 0 || this.#limits.rate > 0 || this.#limits.concurrency > DEMAND_MAX;
+      for (const tenant of tenants) {
+        if (isNews) this.#ledger.change(tenant, Count.granting, -1);
+        else this.#ledger.adjust(tenant, Count.granting, -1);
+      }
+      this.#owner.wake();
+    };
+  }
+
+  /** The job is finished, or waits in a new place. */
+  left(offset: number): void {
+    if (this.#lanes?.freeKeyOf(offset) === true) this.#owner.wake();
+  }
+
+  leased(tenants: readonly number[]): void {
+    for (const tenant of tenants) {
+      // Without lanes, the lease is that of a former gate.
+      if (this.#lanes === undefined) this.#ledger.touch(tenant);
+      this.#ledger.adjust(tenant, Count.running, 1);
+      if (this.#limits.rate > 0) this.#ledger.adjust(tenant, Count.starts, 1);
+    }
+  }
+
+  ended(tenant: number): void {
+    this.#ledger.change(tenant, Count.running, -1);
+    this.#owner.wake();
+  }
+
+  /** An older start is not given back, because the next job may have started since. */
+  released(tenant: number, heldMs: number): void {
+    if (heldMs < Math.max(BURST_MS, intervalOf(this.#limits) - BURST_MS)) this.#ledger.change(tenant, Count.starts, -1);
+  }
+
+  paused(tenant: number): void {
+    this.#paused.add(tenant);
+    this.#ledger.giveBack(tenant);
+    this.#owner.wake();
+  }
+
+  get #isValid(): boolean {
+    return this.#owner.partition.services.clock.monotonicMs() < this.#validUntilMs;
+  }
+
+  #adopt(tenant: number, count: number): void {
+    if (count === RECALL || this.#lanes === undefined || (this.#paused.size > 0 && this.#paused.has(tenant))) return this.#ledger.giveBack(tenant);
+    this.#ledger.adjust(tenant, Count.permits, count);
+    this.#lanes.usePermits(tenant);
+  }
+
+  #beginSession(id: number): Session {
+    this.#ledger.giveBackAll();
+    this.#unclaimed = this.#lanes?.tenants() ?? NO_FLOAT64S;
+    return { id, sequence: 0, unanswered: undefined, timed: this.#state.tenants(), owedClaims: this.#ledger.changes };
+  }
+
+  #endSession(): void {
+    this.#session = undefined;
+    this.#validUntilMs = 0;
+  }
+
+  #takeTimes(session: Session, rowsMax: number): number[] {
+    const nowMs = tenantTime(this.#owner.partition.services);
+    const times: number[] = [];
+    const add = (tenant: number): void => {
+      const { startMs, resumeMs } = this.#state.timesOf(tenant);
+      times.push(tenant, startMs === 0 ? Number.POSITIVE_INFINITY : Math.max(0, nowMs - startMs), Math.max(0, resumeMs - nowMs));
+    };
+    for (const tenant of this.#paused) {
+      if (times.length === 3 * rowsMax) break;
+      this.#paused.delete(tenant);
+      add(tenant);
+    }
+    const timed = session.timed.subarray(0, rowsMax - times.length / 3);
+    timed.forEach(add);
+    session.timed = after(session.timed, timed.length);
+    return times;
+  }
+
+  #identify(offset: number, slot: number, loaded: JobBatch | undefined): Identity {
+    const { state, partition } = this.#owner;
+    if (!state.isWaiting(offset) || this.#unfit.has(offset)) return "dropped";
+    // These return in another slot. Until their tenant has a permit, this one would keep their key from jobs of other tenants.
+    const history = state.tried.get(offset);
+    if (history !== undefined && (this.#lanes?.isFormerPlace(slot, history) || partition.state.flows?.blocked.has(offset))) return "dropped";
+    const records = this.#loader.find(offset) ?? withRecord(loaded, offset);
+    if (records === undefined) {
+      if (this.#loader.outage.leavesOut(offset)) return "dropped";
+      this.#loader.load(offset, "tenants", this.#lanes);
+      return "unread";
+    }
+    const at = records.positionOf(offset);
+    const problem = records.problem(at);
+    if (problem !== undefined) {
+      this.#unfit.unreadable(offset, problem);
+      return "dropped";
+    }
+    const named = records instanceof Excerpt ? records.tenant(at) : tenantInOptions(records.job(at));
+    return named || tenantOfKey(records.slice(at, at), partition.services.records);
+  }
+}
+
+/** Returns the rest of a list. An empty view would keep its memory. */
+const after = (tenants: Float64Array, count: number): Float64Array => (count < tenants.length ? tenants.subarray(count) : NO_FLOAT64S);

@@ -1,0 +1,27 @@
+/** A tenant is known by 52 bits: the `keyHash` of its name, and a check of 20 bits above it. With the hash alone, a million tenants have about 100 equal pairs. */
+import { murmur2 } from "../../../../base/algorithms/murmur2.js";
+import type { IndexedJob } from "../../formats/job-index.js";
+import { keyHash, type RecordCodec } from "../../formats/record-codec.js";
+
+/** The tenant of all jobs that have neither a tenant nor a key. No name has this id, because no hash is 0. */
+const NAMELESS = 2 ** 32;
+
+const idOf = (hash: number, check: number): number => (hash >>> 0) + check * 2 ** 32;
+
+/** FNV-1a, folded to 20 bits. Logs contain its results, so it must not change. */
+export function tenantCheck(bytes: Uint8Array, start = 0, end = bytes.length): number {
+  let hash = 0x811c9dc5;
+  for (let at = start; at < end; at++) hash = Math.imul(hash ^ (bytes[at] as number), 0x01000193);
+  return (hash ^ (hash >>> 20)) & 0xfffff;
+}
+
+/** Returns 0 if the options name no tenant. */
+export const tenantInOptions = (job: IndexedJob | undefined): number => (job === undefined || job.tenant === 0 ? 0 : idOf(job.tenant, job.tenantCheck ?? 0));
+
+/** Returns the tenant of a readable record whose options name none. */
+export function tenantOfKey(record: Buffer, codec: RecordCodec): number {
+  const cursor = codec.cursor(record);
+  cursor.next();
+  const { keyStart, keyEnd } = cursor;
+  return keyStart < 0 ? NAMELESS : idOf(keyHash(murmur2(record, keyStart, keyEnd)), tenantCheck(record, keyStart, keyEnd));
+}

@@ -1,0 +1,304 @@
+import { NO_FLOAT64S } from "../../../../base/empty-arrays.js";
+import { queueLimits } from "../../../../base/limits.js";
+import { highestOf, type PrioritySet } from "../../../../base/queues/priority-share.js";
+import { OffsetSet } from "../../formats/offset-set.js";
+import { JobLanes, TRIED } from "../dispatch/job-lanes.js";
+import { EMPTY, filled } from "../dispatch/job-slots.js";
+import { Turn, takeTurn } from "./take-turn.js";
+import { Count, type TenantLedger } from "./tenant-ledger.js";
+import { NO_ROW, TenantTable } from "./tenant-table.js";
+
+/**
+ * The jobs of a tenant with one `rank`: twice the priority, plus 1 for jobs with a history. `held` jobs wait for a permit, in `list` or in the set with the
+ * number `overflow`. `permitted` jobs are in the second lane. `returned` is the last slot that has come back from there, or `EMPTY`.
+ */
+const Line = { ...Turn, rank: 3, list: 4, overflow: 5, held: 6, permitted: 7, returned: 8 } as const;
+
+/** The jobs of each priority for which permits are fetched ahead of the workers. */
+export const WINDOW = 4_096;
+/** The permits that a partition wants for one tenant at most. */
+export const DEMAND_MAX = 1_024;
+/** Further jobs of a line give up their slots, and thereby their room in the look-ahead. */
+const LISTED_MAX = 1_024;
+/** At 4 bytes each at most, these take twice the memory of the look-ahead. */
+const OVERFLOW_MAX = 20_000_000;
+/** The jobs without a permit that one call to `take` passes over. */
+const RETURNED_MAX = 10_000;
+
+/** The tenant of a job, or why there is none: its record must be read first, or it will not run. */
+export type Identity = number | "unread" | "dropped";
+
+/**
+ * The lanes of a group with limits for each tenant. They add two stages: from its lane, a job moves to the line of its tenant, and with a permit to a second
+ * lane, from which it is handed out. A tenant has at least as many jobs there as permits. A job that finds no permit left returns to its line.
+ */
+export class TenantLanes extends JobLanes {
+  override readonly hasTenantLimits = true;
+  /** Whether only jobs with a history may begin. The others then want no permits, because they would keep them from those jobs. */
+  isTriedOnly = false;
+  readonly #ledger: TenantLedger;
+  readonly #mayBegin: () => boolean;
+  readonly #permitted = new JobLanes("fair", this.slots);
+  readonly #lines = new TenantTable(Int32Array, Line);
+  readonly #overflows = new Map<number, OffsetSet>();
+  /** The slots of the jobs in lines that hold a key, by offset. */
+  readonly #keyHolders = new Map<number, number>();
+  /** By priority, the number of further jobs that may move to their lines. */
+  readonly #window = new Array<number>(queueLimits.priority + 1).fill(WINDOW);
+  /** By slot. */
+  #tenants = NO_FLOAT64S;
+  #lastOverflow = 0;
+  #overflowing = 0;
+
+  constructor(ledger: TenantLedger, mayBegin: () => boolean) {
+    super();
+    this.#ledger = ledger;
+    this.#mayBegin = mayBegin;
+  }
+
+  override get priorities(): PrioritySet {
+    return this.#permitted.priorities;
+  }
+
+  override get triedPriorities(): PrioritySet {
+    return this.#permitted.triedPriorities;
+  }
+
+  override get ready(): number {
+    return this.#mayBegin() ? this.#permitted.ready : 0;
+  }
+
+  override get size(): number {
+    return this.slots.size + this.#overflowing;
+  }
+
+  /** Whether some job has or wants a permit. */
+  get hasLines(): boolean {
+    return this.#lines.size > 0;
+  }
+
+  tenants(): Float64Array {
+    return this.#lines.tenants();
+  }
+
+  override tenantAt(slot: number): number {
+    return this.#tenants[slot] as number;
+  }
+
+  /** Returns the number of permits that the tenant could use. */
+  demandOf(tenant: number): number {
+    return Math.min(DEMAND_MAX, this.#sum(tenant, Line.held) + this.#sum(tenant, Line.permitted));
+  }
+
+  priorityOf(tenant: number): number {
+    const lines = this.#lines;
+    let priority = 0;
+    for (let row = lines.first(tenant); row !== NO_ROW; row = lines.next(row)) priority = Math.max(priority, lines.get(row, Line.priority));
+    return priority;
+  }
+
+  /** Moves jobs from their lanes to their lines, as far as the window allows. Returns how many. */
+  sort(identify: (offset: number, slot: number) => Identity): number {
+    if (this.#tenants.length > this.slots.offsets.length) this.#tenants = NO_FLOAT64S;
+    let count = 0;
+    for (let priority = highestOf(super.priorities); priority >= 0; priority--) {
+      for (; (this.#window[priority] as number) > 0; (this.#window[priority] as number)--, count++) {
+        const slot = super.take(priority, this.isTriedOnly);
+        if (slot === EMPTY) break;
+        const tenant = identify(this.slots.offsets[slot] as number, slot);
+        if (tenant === "unread") {
+          super.putBack(slot);
+          return count;
+        }
+        if (tenant === "dropped") super.drop(slot);
+        else this.#join(slot, tenant);
+      }
+    }
+    return count;
+  }
+
+  /** Must be called when the lender has decided on the sorted jobs. Those without a permit then leave the window. Returns whether `sort` has work. */
+  widen(): boolean {
+    let hasWork = false;
+    for (let priority = 0; priority <= queueLimits.priority; priority++) {
+      const room = Math.max(this.#window[priority] as number, WINDOW - (this.isTriedOnly ? 0 : this.#permitted.readyIn(priority)));
+      this.#window[priority] = room;
+      hasWork ||= room > 0 && this.readyIn(priority) > 0;
+    }
+    return hasWork;
+  }
+
+  /** Lets a job pass for each permit of the tenant, and gives back the permits that are left. */
+  usePermits(tenant: number): void {
+    for (let left = this.#ledger.permitsOf(tenant) - this.#sum(tenant, Line.permitted); left > 0; left--) {
+      const row = takeTurn(this.#lines, tenant, this.#isWaiting);
+      if (row === NO_ROW) return this.#ledger.change(tenant, Count.permits, -left);
+      this.#permit(row, this.#shift(row));
+    }
+  }
+
+  override take(priority: number, isTriedOnly: boolean): number {
+    for (let left = RETURNED_MAX; left > 0; left--) {
+      const slot = this.#permitted.take(priority, isTriedOnly);
+      if (slot === EMPTY || this.#ledger.permitsOf(this.tenantAt(slot)) > 0) return slot;
+      this.#return(slot);
+    }
+    return EMPTY;
+  }
+
+  override begin(slot: number): void {
+    const priority = this.slots.priorities[slot] as number;
+    this.#ledger.adjust(this.tenantAt(slot), Count.permits, -1);
+    this.#ledger.adjust(this.tenantAt(slot), Count.granting, 1);
+    this.#leave(slot);
+    this.#permitted.begin(slot);
+    // Long lines could otherwise keep the window full, and new tenants out.
+    this.#window[priority] = Math.min(WINDOW, (this.#window[priority] as number) + 1);
+  }
+
+  override drop(slot: number): void {
+    const tenant = this.tenantAt(slot);
+    this.#leave(slot);
+    super.drop(slot);
+    this.usePermits(tenant);
+  }
+
+  override putBack(slot: number): void {
+    this.#permitted.putBack(slot);
+  }
+
+  /** Frees the key of a job that was finished or rescheduled in its line, because the next job of the key may have another tenant. Returns whether it had one. */
+  freeKeyOf(offset: number): boolean {
+    const slot = this.#keyHolders.size === 0 ? undefined : this.#keyHolders.get(offset);
+    if (slot === undefined) return false;
+    this.#keyHolders.delete(offset);
+    this.keys.free(this.slots.keys[slot] as number, offset);
+    this.slots.keys[slot] = 0;
+    return true;
+  }
+
+  #join(slot: number, tenant: number): void {
+    const lines = this.#lines;
+    this.served(slot);
+    this.#setTenant(slot, tenant);
+    this.#ledger.touch(tenant);
+    const row = this.#lineOf(slot);
+    const isLong = lines.get(row, Line.held) >= LISTED_MAX || lines.get(row, Line.overflow) !== 0;
+    if (this.#outranksPermitted(row)) this.#permit(row, slot);
+    else if (isLong && this.slots.keys[slot] === 0 && !this.isTried(slot) && this.#overflowing < OVERFLOW_MAX) this.#overflow(row, slot);
+    else this.#hold(row, slot, this.slots.withLast(lines.get(row, Line.list), slot));
+  }
+
+  /** Whether a new job of a line should compete for the permit that a job of a lower priority has got. */
+  #outranksPermitted(own: number): boolean {
+    const lines = this.#lines;
+    const tenant = lines.tenantAt(own);
+    const priority = lines.get(own, Line.priority);
+    if (priority === 0 || lines.get(own, Line.held) > 0 || lines.get(own, Line.permitted) >= this.#ledger.permitsOf(tenant)) return false;
+    for (let row = lines.first(tenant); row !== NO_ROW; row = lines.next(row)) {
+      if (lines.get(row, Line.priority) < priority && lines.get(row, Line.permitted) > 0) return true;
+    }
+    return false;
+  }
+
+  /** Puts a job at the head of its line, behind those that have returned before it. */
+  #return(slot: number): void {
+    const row = this.#lineOf(slot);
+    const [list, previous] = [this.#lines.get(row, Line.list), this.#lines.get(row, Line.returned)];
+    this.slots.withFirst(previous === EMPTY ? list : previous, slot);
+    this.#hold(row, slot, previous === list ? slot : list);
+    this.#lines.set(row, Line.returned, slot);
+    this.#lines.raise(row, Line.permitted, -1);
+  }
+
+  #hold(row: number, slot: number, list: number): void {
+    this.#lines.set(row, Line.list, list);
+    this.#lines.raise(row, Line.held, 1);
+    if (this.slots.keys[slot] !== 0) this.#keyHolders.set(this.slots.offsets[slot] as number, slot);
+  }
+
+  #overflow(row: number, slot: number): void {
+    if (this.#lines.get(row, Line.overflow) === 0) {
+      this.#overflows.set(++this.#lastOverflow, new OffsetSet());
+      this.#lines.set(row, Line.overflow, this.#lastOverflow);
+    }
+    const offsets = this.#overflows.get(this.#lines.get(row, Line.overflow)) as OffsetSet;
+    const { size } = offsets;
+    offsets.add(this.slots.offsets[slot] as number);
+    this.slots.delete(slot);
+    this.#lines.raise(row, Line.held, offsets.size - size);
+    this.#overflowing += offsets.size - size;
+  }
+
+  /** Removes and returns the first held job of a line. */
+  #shift(row: number): number {
+    const list = this.#lines.get(row, Line.list);
+    this.#lines.raise(row, Line.held, -1);
+    this.#lines.set(row, Line.returned, EMPTY);
+    if (list === EMPTY) return this.#shiftOverflow(row);
+    const slot = this.slots.first(list);
+    this.#lines.set(row, Line.list, this.slots.withoutFirst(list));
+    if (this.slots.keys[slot] !== 0) this.#keyHolders.delete(this.slots.offsets[slot] as number);
+    return slot;
+  }
+
+  #shiftOverflow(row: number): number {
+    const lines = this.#lines;
+    const tenant = lines.tenantAt(row);
+    const offsets = this.#overflows.get(lines.get(row, Line.overflow)) as OffsetSet;
+    const offset = offsets.next(0);
+    offsets.delete(offset);
+    this.#overflowing -= 1;
+    if (offsets.size === 0) {
+      this.#overflows.delete(lines.get(row, Line.overflow));
+      lines.set(row, Line.overflow, 0);
+    }
+    const hash = tenant | 0;
+    const slot = this.slots.create(offset, lines.get(row, Line.priority), 0, hash === TRIED ? 0 : hash);
+    this.#setTenant(slot, tenant);
+    return slot;
+  }
+
+  #permit(row: number, slot: number): void {
+    this.#lines.raise(row, Line.permitted, 1);
+    this.#permitted.enter(slot);
+  }
+
+  #leave(slot: number): void {
+    const lines = this.#lines;
+    const row = this.#lineOf(slot);
+    lines.raise(row, Line.permitted, -1);
+    if (lines.get(row, Line.permitted) + lines.get(row, Line.held) === 0) lines.delete(row);
+  }
+
+  #lineOf(slot: number): number {
+    const lines = this.#lines;
+    const priority = this.slots.priorities[slot] as number;
+    const rank = 2 * priority + Number(this.isTried(slot));
+    const known = lines.find(this.tenantAt(slot), Line.rank, rank);
+    if (known !== NO_ROW) return known;
+    const row = lines.add(this.tenantAt(slot));
+    lines.set(row, Line.priority, priority);
+    lines.set(row, Line.rank, rank);
+    lines.set(row, Line.list, EMPTY);
+    lines.set(row, Line.returned, EMPTY);
+    return row;
+  }
+
+  #setTenant(slot: number, tenant: number): void {
+    if (slot >= this.#tenants.length) this.#tenants = filled(new Float64Array(this.slots.offsets.length), this.#tenants);
+    this.#tenants[slot] = tenant;
+  }
+
+  #sum(tenant: number, column: number): number {
+    let sum = 0;
+    for (let row = this.#lines.first(tenant); row !== NO_ROW; row = this.#lines.next(row)) if (this.#mayRun(row)) sum += this.#lines.get(row, column);
+    return sum;
+  }
+
+  #mayRun(row: number): boolean {
+    return !this.isTriedOnly || this.#lines.get(row, Line.rank) % 2 === 1;
+  }
+
+  readonly #isWaiting = (row: number): boolean => this.#lines.get(row, Line.held) > 0 && this.#mayRun(row);
+}

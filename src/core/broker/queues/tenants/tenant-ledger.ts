@@ -1,0 +1,61 @@
+import { Fifo } from "../../../../base/algorithms/fifo.js";
+import { TenantTable } from "./tenant-table.js";
+
+/** A permit becomes `granting` when its job is picked, and `running` when the lease is applied. `starts` are not reported yet. */
+export const Count = { permits: 0, granting: 1, running: 2, starts: 3, isChanged: 4 } as const;
+
+/** What a partition holds of each tenant's limits, and which tenants it must report. Other tenants have no row. */
+export class TenantLedger {
+  readonly #rows = new TenantTable(Int32Array, Count);
+  readonly #changed = new Fifo<number>();
+
+  /** The number of tenants that must be reported. */
+  get changes(): number {
+    return this.#changed.size;
+  }
+
+  permitsOf(tenant: number): number {
+    return this.#rows.get(this.#rows.first(tenant), Count.permits);
+  }
+
+  /** Changes a count in a way that the lender knows already, or need not know. */
+  adjust(tenant: number, count: number, by: number): void {
+    this.#rows.raise(this.#rows.firstOrAdd(tenant), count, by);
+  }
+
+  /** Changes a count, and notes the tenant for a report. */
+  change(tenant: number, count: number, by: number): void {
+    const row = this.#rows.firstOrAdd(tenant);
+    this.#rows.raise(row, count, by);
+    if (this.#rows.get(row, Count.isChanged) === 0) this.#changed.push(tenant);
+    this.#rows.set(row, Count.isChanged, 1);
+  }
+
+  touch(tenant: number): void {
+    this.change(tenant, Count.permits, 0);
+  }
+
+  giveBack(tenant: number): void {
+    this.change(tenant, Count.permits, -this.permitsOf(tenant));
+  }
+
+  /** Gives back all permits, and notes all tenants for a report. */
+  giveBackAll(): void {
+    for (const tenant of this.#rows.tenants()) this.giveBack(tenant);
+  }
+
+  /** Appends the next changed tenant to `TenantReport.claims`. */
+  reportNext(claims: number[], waiting: { demandOf(tenant: number): number; priorityOf(tenant: number): number } | undefined): void {
+    const rows = this.#rows;
+    const tenant = this.#changed.shift() as number;
+    const row = rows.first(tenant);
+    const running = rows.get(row, Count.running);
+    const permits = rows.get(row, Count.permits);
+    const unused = permits + rows.get(row, Count.granting);
+    const demand = waiting?.demandOf(tenant) ?? 0;
+    claims.push(tenant, running, unused, Math.max(0, demand - permits), waiting?.priorityOf(tenant) ?? 0, rows.get(row, Count.starts));
+    rows.set(row, Count.starts, 0);
+    rows.set(row, Count.isChanged, 0);
+    if (running + unused === 0) rows.delete(row);
+  }
+}

@@ -1,0 +1,38 @@
+import type { Clock, ClusterTime, Histogram, Metrics } from "../../../base/ports.js";
+import type { Frame } from "../../../base/records/frame.js";
+import type { Replica } from "../../replica/replica-ports.js";
+
+/** Records how long reads for consumers take, and how old new records are when a consumer that keeps up gets them. */
+export class ReadMetrics {
+  readonly #clock: Clock;
+  readonly #time: ClusterTime;
+  readonly #fetchSeconds: Histogram;
+  readonly #endToEndSeconds: Histogram;
+
+  constructor({ clock, time, metrics }: { readonly clock: Clock; readonly time: ClusterTime; readonly metrics: Metrics }) {
+    this.#clock = clock;
+    this.#time = time;
+    this.#fetchSeconds = metrics.histogram("quire_fetch_duration_seconds", {});
+    this.#endToEndSeconds = metrics.histogram("quire_end_to_end_duration_seconds", {});
+  }
+
+  /** Returns the time at which a read begins, for `read`. */
+  begin(): number {
+    return this.#clock.monotonicMs();
+  }
+
+  read(beganMs: number): void {
+    this.#fetchSeconds.record((this.#clock.monotonicMs() - beganMs) / 1_000);
+  }
+
+  /**
+   * Records the age of the first batch that a consumer gets after it had read everything. Both times come from the cluster time of this broker, so wrong clocks
+   * of producers and of other brokers make no difference. Batches that an earlier leader has accepted do not count, and neither do frames of version 1, which
+   * have no such time. Cluster time can be corrected in between. Ages below 0 are therefore ignored.
+   */
+  delivered({ term, acceptedTimeMs }: Frame, replica: Replica): void {
+    if (acceptedTimeMs === 0 || term !== replica.term) return;
+    const ageMs = this.#time.now().latestMs - acceptedTimeMs;
+    if (ageMs >= 0) this.#endToEndSeconds.record(ageMs / 1_000);
+  }
+}

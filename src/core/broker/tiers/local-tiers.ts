@@ -1,0 +1,128 @@
+import { QuireError } from "../../../base/errors.js";
+import type { Timer } from "../../../base/ports.js";
+import type { Replica } from "../../replica/replica-ports.js";
+import { findState } from "../partition/partition-state.js";
+import { ReadOnlyReplica } from "./attach/read-only-replica.js";
+import { RecoveredReplica } from "./attach/recovered-replica.js";
+import { partitionFolder } from "./objects/object-names.js";
+import { Pages } from "./objects/pages.js";
+import type { OwnerServices } from "./owner/claims.js";
+import { type HistoryParts, TieredHistory } from "./read/history.js";
+import { ObjectReader } from "./read/object-reader.js";
+import type { History } from "./state/history-of.js";
+import { TierState } from "./state/tier-state.js";
+import { StoreKeeper } from "./store-keeper.js";
+import type { TierReport } from "./tiers-port.js";
+import type { TierServices } from "./upload/tier-services.js";
+import { TieredReplica } from "./upload/tiered-replica.js";
+import { Transfers } from "./upload/transfers.js";
+
+export interface LocalTiersOptions extends OwnerServices, Omit<TierServices, "claim" | "pages" | "transfers" | "stopped"> {
+  readonly replicas: () => Iterable<Replica>;
+  readonly isDiskLow: () => boolean;
+  readonly periodMs: number;
+}
+
+/** The tiered partitions of one broker. */
+export class LocalTiers {
+  readonly services: TierServices;
+  readonly reader: ObjectReader;
+  readonly keeper: StoreKeeper;
+  readonly #readOnly = new WeakMap<Replica, ReadOnlyReplica>();
+  readonly #recovered = new WeakMap<Replica, RecoveredReplica>();
+  readonly #historyParts: HistoryParts;
+  readonly #histories = new WeakMap<Replica, History>();
+  readonly #options: LocalTiersOptions;
+  readonly #replicas = new WeakMap<Replica, TieredReplica>();
+  readonly #stopped = new AbortController();
+  #timer: Timer | undefined;
+
+  constructor(options: LocalTiersOptions) {
+    this.#options = options;
+    this.keeper = new StoreKeeper(options);
+    this.services = {
+      ...options,
+      claim: this.keeper.claim,
+      pages: new Pages(options.store),
+      transfers: new Transfers(options.clock),
+      stopped: this.#stopped.signal,
+    };
+    this.reader = new ObjectReader(options.store, options.settings.cacheBytes, options.clock);
+    this.#historyParts = {
+      pages: this.services.pages,
+      reader: this.reader,
+      folderOf: (replica) => this.#folderOf(replica),
+      suspect: (replica, part) => this.#replicas.get(replica)?.leader?.checks.suspect(part),
+      checkPlace: () => this.keeper.claim.checkPlace(),
+      follow: (replica) => (this.#readOnlyOf(replica) ?? this.#recoveredOf(replica))?.follow(),
+    };
+  }
+
+  start(): void {
+    this.#timer = this.#options.clock.every(this.#options.periodMs, () => this.#tick());
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#stopped.abort();
+    this.keeper.stop();
+  }
+
+  /** Undefined unless this broker leads the partition, and it is or was tiered. */
+  reportOf(replica: Replica): TierReport | undefined {
+    return this.#replicas.get(replica)?.leader?.report ?? this.#recovered.get(replica)?.report;
+  }
+
+  readonly historyOf = (replica: Replica): History => {
+    if (!this.#histories.has(replica)) this.#histories.set(replica, new TieredHistory(replica, this.#historyParts));
+    return this.#histories.get(replica) as History;
+  };
+
+  #folderOf({ replicaSetId }: Replica): string {
+    const found = this.#options.view.partitionOf(replicaSetId);
+    if (found === undefined) throw new QuireError("NOT_READY", "this broker no longer knows the partition; try again", { retryAfterMs: 100 });
+    return partitionFolder(found.topic.topicId, found.partition.partition);
+  }
+
+  #readOnlyOf(replica: Replica): ReadOnlyReplica | undefined {
+    if (!this.#readOnly.has(replica) && this.#options.view.partitionOf(replica.replicaSetId)?.topic.isReadOnly) {
+      this.#readOnly.set(replica, new ReadOnlyReplica({ services: this.services, replica, folder: this.#folderOf(replica) }));
+    }
+    return this.#readOnly.get(replica);
+  }
+
+  #recoveredOf(replica: Replica): RecoveredReplica | undefined {
+    const { formerIds } = this.#options;
+    if (formerIds.length > 0 && !this.#recovered.has(replica)) {
+      const recovery = { formerIds, checkPlace: () => this.keeper.claim.checkPlace() };
+      this.#recovered.set(replica, new RecoveredReplica({ services: this.services, replica, folder: this.#folderOf(replica) }, recovery));
+    }
+    return this.#recovered.get(replica);
+  }
+
+  #tick(): void {
+    const { view, replicas, isDiskLow } = this.#options;
+    // After a restart, the view has the settings of an old snapshot until it is ready.
+    if (!view.ready) return;
+    this.keeper.tick();
+    this.services.transfers.releaseIdle();
+    for (const replica of replicas()) {
+      const found = view.partitionOf(replica.replicaSetId);
+      if (found === undefined || replica.failure !== undefined) continue;
+      const [{ topic }, { partition }] = [found, found.partition];
+      if (topic.isReadOnly) {
+        this.#readOnlyOf(replica)?.tick();
+        continue;
+      }
+      if (topic.settings.tiered === undefined && findState(replica, TierState)?.isEmpty !== false) continue;
+      const recovered = this.#recoveredOf(replica);
+      if (recovered?.isPending) {
+        recovered.tick();
+        continue;
+      }
+      const tiered = this.#replicas.get(replica) ?? new TieredReplica({ services: this.services, replica, folder: this.#folderOf(replica) });
+      this.#replicas.set(replica, tiered);
+      tiered.tick(topic, partition, isDiskLow());
+    }
+  }
+}

@@ -1,0 +1,32 @@
+import { QuireError } from "../../../../base/errors.js";
+import { namesIn } from "../objects/list-names.js";
+import { type ObjectName, parseName } from "../objects/object-names.js";
+import type { OwnerServices } from "./claims.js";
+
+const NAMES_SHOWN_MAX = 20;
+
+/** Whether another cluster, or a copy of this one, wrote an object after this one had lost the store. */
+export const isOfSuccessor = ({ generation, clusterId }: ObjectName, { metadata, formerIds }: OwnerServices): boolean =>
+  generation > (metadata.notes().claim?.generation ?? 0) && !formerIds.includes(clusterId);
+
+/**
+ * Refuses a takeover while another cluster has continued a writable topic of this one. The topic's next manifests would hide the newer history, and its
+ * deletion would purge it. Returns whether the store has any writable topic of this cluster.
+ *
+ * @throws QuireError PRECONDITION_FAILED, STORE_UNAVAILABLE
+ */
+export async function refuseOutdatedTopics(services: OwnerServices): Promise<boolean> {
+  const [published, continued] = [new Set<string>(), new Set<string>()];
+  for (const path of await namesIn(services.store, "manifests")) {
+    const [topicId = "", , name = ""] = path.split("/");
+    const named = parseName(name);
+    published.add(topicId);
+    if (named !== undefined && isOfSuccessor(named, services)) continued.add(topicId);
+  }
+  const own = services.view.topics().filter(({ topicId, isReadOnly }) => !isReadOnly && published.has(topicId));
+  const names = own.flatMap(({ topicId, name }) => (continued.has(topicId) ? name : [])).sort();
+  if (names.length === 0) return own.length > 0;
+  const shown = names.slice(0, NAMES_SHOWN_MAX).join(", ") + (names.length > NAMES_SHOWN_MAX ? ` and ${names.length - NAMES_SHOWN_MAX} more` : "");
+  const remedy = "save the records that only this cluster has, delete these topics here, which leaves the store unchanged, and take it over again";
+  throw new QuireError("PRECONDITION_FAILED", `another cluster has continued topics in the store that are outdated here: ${shown}; ${remedy}`);
+}

@@ -1,0 +1,85 @@
+import { QuireError } from "../../../base/errors.js";
+import { StoreFailures } from "../../../base/store-failures.js";
+import type { StoreAdmin } from "../../../base/topics/stored-topics.js";
+import { storeAdmin } from "./attach/attach-topics.js";
+import { newestManifest } from "./attach/find-manifests.js";
+import { seedOf } from "./attach/seed.js";
+import { partitionFolder } from "./objects/object-names.js";
+import { Claimant } from "./owner/claimant.js";
+import { type OwnerServices, refusalOf } from "./owner/claims.js";
+import { HeldClaim } from "./owner/held-claim.js";
+import { TopicPurge } from "./owner/topic-purge.js";
+import { RetriedTask } from "./upload/retried-task.js";
+
+/** The work on the store that belongs to no partition's leader. All but `claim` is for the controller. */
+export class StoreKeeper {
+  readonly claim: HeldClaim;
+  readonly admin: StoreAdmin;
+  readonly #services: OwnerServices;
+  readonly #claimant: Claimant;
+  readonly #tasks: readonly (() => Promise<void>)[];
+  #isStopped = false;
+
+  constructor(services: OwnerServices) {
+    this.#services = services;
+    this.claim = new HeldClaim(services);
+    this.#claimant = new Claimant(services);
+    this.admin = storeAdmin(services, this.#claimant);
+    const purge = new TopicPurge(services, this.claim, () => this.#leads);
+    const retried = (what: string, work: () => Promise<void>) => {
+      const task = new RetriedTask(services.clock, ({ message: why }) => services.logger.warn({ why }, `could not ${what}; trying again`));
+      return () => task.run(work);
+    };
+    this.#tasks = [
+      retried("claim the store", () => this.#claimIfNeeded()),
+      retried("delete the objects of a deleted topic", () => purge.run()),
+      retried("begin a partition from the store", () => this.#tendSeeds()),
+    ];
+  }
+
+  tick(): void {
+    this.claim.tick();
+    if (this.#leads) for (const run of this.#tasks) void run();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  get #leads(): boolean {
+    const { view } = this.#services;
+    return !this.#isStopped && view.controller === view.self;
+  }
+
+  /** A cluster without tiered topics of its own leaves the store alone, so that it can read the topics of another. */
+  async #claimIfNeeded(): Promise<void> {
+    const { metadata, view } = this.#services;
+    const { claim } = metadata.notes();
+    if (claim?.clusterId === view.clusterId) return;
+    const isNeeded = claim !== undefined || view.topics().some(({ settings, isReadOnly }) => settings.tiered !== undefined && !isReadOnly);
+    if (isNeeded) await this.#claimant.claim({ takesOver: false });
+  }
+
+  /** Drops the seeds that have served, and makes those of the partitions whose logs a recovery has not found. */
+  async #tendSeeds(): Promise<void> {
+    const { metadata, view, store, replicaOf, logger } = this.#services;
+    const seeds = [...metadata.notes().seeds];
+    // A follower knows its leader before anything is committed. Other brokers learn of it only afterwards.
+    const begun = seeds.flatMap(([id, seed]) => (view.leader(id) === undefined || replicaOf(id)?.appliedIndex === (seed?.index ?? 0) ? [] : id));
+    if (begun.length > 0) await metadata.change({ begun });
+    const failures = new StoreFailures();
+    for (const [id, present] of seeds) {
+      const found = view.partitionOf(id);
+      if (present !== null || found === undefined) continue;
+      const [{ topic }, { partition }, standing] = [found, found.partition, await this.claim.standing()];
+      if (standing.kind === "elsewhere") throw new QuireError("STORE_UNAVAILABLE", refusalOf(standing));
+      if (!topic.isReadOnly && (standing.kind === "unclaimed" || this.#claimant.unsettledMs() > 0)) continue;
+      await failures.attempt(async () => {
+        const { seed, extent } = seedOf(partition, await newestManifest(store, partitionFolder(topic.topicId, partition)), view);
+        await metadata.change(seed === undefined ? { begun: [id] } : { seed: [id, seed] });
+        logger.warn({ topic: topic.name, ...extent }, "a partition that has lost all its logs continues from the store");
+      });
+    }
+    failures.throwFirst();
+  }
+}

@@ -1,0 +1,64 @@
+import { logIndex } from "../../../../base/ids.js";
+import { StoreFailures } from "../../../../base/store-failures.js";
+import type { TopicInfo } from "../../../cluster/view.js";
+import { findState } from "../../partition/partition-state.js";
+import { expiredThrough } from "../../retention/retention.js";
+import type { StoredPart } from "../state/stored-part.js";
+import { TierState } from "../state/tier-state.js";
+import { hasEntriesOf, repair } from "./repair.js";
+import { RetriedTask } from "./retried-task.js";
+import { TierLeader } from "./tier-leader.js";
+import type { TieredPartition } from "./tier-services.js";
+
+/** An object that is still listed as damaged after its repair is repaired again after this time. */
+const REPAIR_AGAIN_MS = 30_000;
+
+/** One replica of a tiered partition. It deletes uploaded segments and repairs objects, whether it leads or not. */
+export class TieredReplica {
+  readonly #tiered: TieredPartition;
+  readonly #repairs: RetriedTask;
+  readonly #repairedMs = new WeakMap<StoredPart, number>();
+  #leader: TierLeader | undefined;
+
+  constructor(tiered: TieredPartition) {
+    const { clock, logger } = tiered.services;
+    this.#tiered = tiered;
+    this.#repairs = new RetriedTask(clock, ({ message: why }) => logger.warn({ folder: tiered.folder, why }, "could not repair an object; trying again"));
+  }
+
+  get leader(): TierLeader | undefined {
+    return this.#leader?.isLed === true ? this.#leader : undefined;
+  }
+
+  /** @param isDiskLow deletes all uploaded segments, because the alternative is to refuse producers */
+  tick(topic: TopicInfo, partition: number, isDiskLow: boolean): void {
+    const { replica } = this.#tiered;
+    const expired = this.#expiredThrough(topic, isDiskLow);
+    this.#leader = this.leader ?? (replica.serving ? new TierLeader(this.#tiered, topic, partition) : undefined);
+    this.#leader?.tick(topic, expired);
+    const damaged = findState(replica, TierState)?.damaged.filter(({ last }) => last > replica.log.logStart.index) ?? [];
+    if (damaged.length > 0) void this.#repairs.run(() => this.#repair(damaged));
+    const checked = this.#leader === undefined || isDiskLow ? expired : this.#leader.checks.checkedThrough;
+    if (expired === 0 || this.#tiered.services.claim.isRightStore())
+      replica.offloading?.offload(logIndex(Math.min(expired, checked, ...damaged.map(({ first }) => first - 1))));
+  }
+
+  #expiredThrough({ settings }: TopicInfo, isDiskLow: boolean): number {
+    const { tiered, localRetentionMs: retentionMs = 0, localRetentionBytes: retentionBytes = 0 } = settings;
+    if (tiered !== true) return 0;
+    const { log } = this.#tiered.replica;
+    const now = { earliestMs: this.#tiered.services.time.now().earliestMs, logBytes: log.bytes };
+    return (isDiskLow ? log.segments().at(-1) : expiredThrough(log.segments(), { retentionMs, retentionBytes }, now))?.last.index ?? 0;
+  }
+
+  async #repair(damaged: readonly StoredPart[]): Promise<void> {
+    const { clock } = this.#tiered.services;
+    const failures = new StoreFailures();
+    for (const part of damaged) {
+      const isRecent = clock.monotonicMs() < (this.#repairedMs.get(part) ?? Number.NEGATIVE_INFINITY) + REPAIR_AGAIN_MS;
+      if (isRecent || !hasEntriesOf(this.#tiered, part)) continue;
+      await failures.attempt(() => repair(this.#tiered, part).then(() => this.#repairedMs.set(part, clock.monotonicMs())));
+    }
+    failures.throwFirst();
+  }
+}

@@ -1,0 +1,93 @@
+import { QuireError } from "../../../../base/errors.js";
+import type { Timer } from "../../../../base/ports.js";
+import { coordinatorOf } from "../../../../base/topics/coordinator-topic.js";
+import type { TransactionServices } from "../transaction-services.js";
+import type { OpenTransaction } from "./open-transactions.js";
+import type { Participant } from "./participant.js";
+
+/** A participant asks about a transaction that has been open for this time, and again at this interval. Most transactions end sooner. */
+const ASK_MS = 100;
+/** The maximum number of unanswered questions. */
+const ASKING_MAX = 10_000;
+
+/**
+ * Asks the coordinators about every transaction that stays open in a partition that this broker leads, and writes the marker that they name. Therefore no
+ * transaction hangs, whatever was lost or has arrived late.
+ */
+export class OpenWatch {
+  readonly #services: TransactionServices;
+  readonly #participants = new Set<Participant>();
+  readonly #asking = new Set<OpenTransaction>();
+  /** The monotonic time of the last question about a transaction. */
+  readonly #askedMs = new WeakMap<OpenTransaction, number>();
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(services: TransactionServices) {
+    this.#services = services;
+  }
+
+  /** Includes all participants with open transactions. */
+  get participants(): readonly Participant[] {
+    return [...this.#participants].filter(({ isLed }) => isLed);
+  }
+
+  add(participant: Participant): void {
+    if (this.#isClosed) return;
+    this.#participants.add(participant);
+    this.#timer ??= this.#services.clock.every(ASK_MS, () => this.#tick());
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#participants.clear();
+    this.#timer?.cancel();
+  }
+
+  #tick(): void {
+    const nowMs = this.#services.clock.monotonicMs();
+    const due: Question[] = [];
+    for (const participant of this.#participants) {
+      if (!participant.isLed || participant.open.size === 0) this.#participants.delete(participant);
+      else for (const [transaction, sinceMs] of participant.open) due.push({ participant, transaction, openMs: Math.floor(nowMs - sinceMs) });
+    }
+    // The transactions take turns. Otherwise the first `ASKING_MAX` could keep the later ones open beyond their timeout.
+    const askedMs = ({ transaction }: Question): number => this.#askedMs.get(transaction) ?? 0;
+    const questions = due
+      .filter(({ transaction, openMs }) => openMs >= ASK_MS && !this.#asking.has(transaction))
+      .sort((a, b) => askedMs(a) - askedMs(b))
+      .slice(0, ASKING_MAX - this.#asking.size);
+    for (const { transaction } of questions) this.#askedMs.set(transaction, nowMs);
+    this.#ask(questions);
+    if (this.#participants.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #ask(questions: readonly Question[]): void {
+    const requests = questions.map(({ participant, transaction: { producerId, epoch }, openMs }) => {
+      return { kind: "outcome", ...coordinatorOf(producerId), producerId, epoch, participant: participant.replica.replicaSetId, openMs } as const;
+    });
+    this.#services.askLeaders(requests).forEach((answer, at) => void this.#follow(questions[at] as Question, answer));
+  }
+
+  async #follow({ participant, transaction }: Question, answer: Promise<"open" | "commit" | "abort" | QuireError>): Promise<void> {
+    this.#asking.add(transaction);
+    try {
+      const outcome = await answer;
+      if (outcome !== "open" && !(outcome instanceof QuireError) && participant.open.has(transaction))
+        await participant.mark(transaction, outcome === "commit");
+    } catch (thrown) {
+      // The next tick, or the next leader, asks again.
+      if (!(thrown instanceof QuireError)) throw thrown;
+    } finally {
+      this.#asking.delete(transaction);
+    }
+  }
+}
+
+interface Question {
+  readonly participant: Participant;
+  readonly transaction: OpenTransaction;
+  readonly openMs: number;
+}

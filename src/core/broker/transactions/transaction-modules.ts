@@ -1,0 +1,26 @@
+import { EntryKind } from "../../../base/records/entry-kind.js";
+import { IdExpiry } from "../kafka-transactions/id-expiry.js";
+import { TransactionalIds } from "../kafka-transactions/transactional-ids.js";
+import { housekeepingMs, type PartitionModule } from "../partition/partition-module.js";
+import { CoordinatorState } from "./coordinator/coordinator-state.js";
+import { AbortedOffsets } from "./participant/aborted-offsets.js";
+import { OpenTransactions } from "./participant/open-transactions.js";
+
+/** `LocalTransactions` manages the partitions that this broker leads. The section of open transactions must follow those of queue groups and of Kafka's groups, to which it refers. */
+export const transactionModules: readonly PartitionModule[] = [
+  {
+    entryKinds: [EntryKind.transaction, EntryKind.kafkaGroupSteps],
+    isChangedBy: (batch) => batch.isTransactional,
+    section: { tag: 5, version: 1 },
+    stateClass: OpenTransactions,
+  },
+  { entryKinds: [], section: { tag: 6, version: 1 }, stateClass: AbortedOffsets },
+  { entryKinds: [EntryKind.coordinatorSteps], section: { tag: 7, version: 1 }, stateClass: CoordinatorState },
+  {
+    entryKinds: [EntryKind.transactionalIds],
+    section: { tag: 15, version: 1 },
+    stateClass: TransactionalIds,
+    leadershipClass: IdExpiry,
+    tickMs: housekeepingMs,
+  },
+];

@@ -1,0 +1,156 @@
+import { Slots, withSlot } from "../../../base/algorithms/slots.js";
+import { InvariantError } from "../../../base/assert.js";
+import { QuireError } from "../../../base/errors.js";
+import type { Offset, Term } from "../../../base/ids.js";
+import type { ClusterTime } from "../../../base/ports.js";
+import { Compression } from "../../../base/records/record-batch.js";
+import { usesAppendTime } from "../../../base/topics/timestamp-type.js";
+import type { Replica } from "../../replica/replica-ports.js";
+import type { FetchRequest, FetchResult, OfferedBatch, PreparedRequest, ProduceRequest } from "../data-plane-port.js";
+import type { RecordCodec } from "../formats/record-codec.js";
+import type { AdmittedTransaction } from "../transactions/transactions-port.js";
+import { checkForTopic, type Done, noteRefusal, type ProduceOptions, produce } from "./produce.js";
+
+/** The number of batches that are unpacked at a time, and of those that are read for retries. */
+const AT_ONCE_MAX = 2;
+
+interface Services {
+  readonly records: RecordCodec;
+  readonly time: ClusterTime;
+  readonly fetch: (request: FetchRequest) => Promise<FetchResult>;
+}
+
+/** The batches of one producer id in one partition that wait for their own unpacking, or for that of an earlier one. */
+interface Line {
+  last: Promise<void>;
+  /** Counts the refusals after which a producer retries. Batches that wait at that moment are refused too, because they would overtake the retry. */
+  refusals: number;
+}
+
+/**
+ * The entrance for the batches of producers. In a topic with `timestampType: "append"`, it writes the leader's time into each batch before `produce` sees it.
+ * The stored bytes then have that time, so readers of every release, searches, compaction, tiers and copies agree without knowing the setting.
+ */
+export class AppendTimes {
+  readonly #options: ProduceOptions;
+  readonly #services: Services;
+  /** By topic, and then by partition and producer id. */
+  readonly #lines = new Map<string, Map<string, Line>>();
+  readonly #unpacking = new Slots(AT_ONCE_MAX);
+  readonly #reading = new Slots(AT_ONCE_MAX);
+
+  constructor(options: ProduceOptions, services: Services) {
+    this.#options = options;
+    this.#services = services;
+  }
+
+  /** Has the contract of `DataPlane.produce`. */
+  produce(request: ProduceRequest, done: Done, transaction?: AdmittedTransaction): Term | undefined {
+    const options = this.#options;
+    const isWaiting = this.#lines.size > 0 && this.#lines.get(request.topic)?.has(keyOf(request)) === true && request.batch.kafka === undefined;
+    if (!isWaiting && !this.#isStamped(request)) return produce(options, request, done, transaction);
+    let { batch } = request;
+    let replica: Replica;
+    try {
+      const led = options.partitions.leading(request);
+      replica = led.replica;
+      // The producer's checksum is verified here, because it does not fit the changed bytes.
+      if (batch.kafka === undefined) checkForTopic(options, batch, led.topic.settings);
+      if (batch.kafka === undefined && batch.compression === Compression.none) batch = { ...batch, body: this.#services.records.clearDeltas(batch.body) };
+    } catch (thrown) {
+      this.#refuse(request, thrown, done);
+      return undefined;
+    }
+    if (!isWaiting && batch.compression === Compression.none) return this.#stamp({ ...request, batch }, done, transaction);
+    this.#enqueue(request, batch, replica, done);
+    return replica.term;
+  }
+
+  #isStamped({ topic }: ProduceRequest): boolean {
+    return usesAppendTime(this.#options.view.topic(topic)?.settings);
+  }
+
+  #refuse(request: ProduceRequest, thrown: unknown, done: Done): void {
+    if (thrown instanceof InvariantError) throw thrown;
+    done(noteRefusal(this.#options, request, thrown));
+  }
+
+  /** @param request has a Kafka batch, or records without timestamp deltas */
+  #stamp(request: PreparedRequest, done: Done, transaction?: AdmittedTransaction): Term | undefined {
+    const { records, time } = this.#services;
+    let appendTimeMs = Math.floor(time.now().latestMs);
+    const body = request.batch.kafka === undefined ? request.batch.body : records.stampKafka(request.batch.body, appendTimeMs);
+    const batch = { ...request.batch, body, crc32: undefined, baseTimestampMs: appendTimeMs, maxTimestampMs: appendTimeMs };
+    let isNew = false;
+    const onStampUsed = (timeMs: number): void => {
+      isNew = true;
+      appendTimeMs = timeMs;
+    };
+    const answer: Done = (outcome) => {
+      if (outcome instanceof Error || request.acks === "none") done(outcome);
+      else if (isNew) done({ ...outcome, appendTimeMs });
+      else this.#storedTime(request, outcome.baseOffset).then((ms) => done(ms === undefined ? outcome : { ...outcome, appendTimeMs: ms }), done);
+    };
+    return produce(this.#options, { ...request, batch, onStampUsed }, answer, transaction);
+  }
+
+  /** Reads the time of a retried batch from the log. Retries are rare, and a time in the producer table would enlarge that of every partition. */
+  async #storedTime({ topic, partition, batch }: ProduceRequest, offset: Offset): Promise<number | undefined> {
+    const { inflight } = this.#options;
+    inflight.takeAgain(batch.body.length);
+    await this.#reading.acquire();
+    try {
+      const [frame] = (await this.#services.fetch({ topic, partition, offset, uncommitted: true, bytesMax: 1, bytesMin: 1, waitMsMax: 0 })).frames;
+      if (frame === undefined || frame.baseOffset >= offset + batch.recordCount) return undefined;
+      // The times differ if the original is older than the setting.
+      return frame.batch.baseTimestampMs === frame.batch.maxTimestampMs ? frame.batch.maxTimestampMs : undefined;
+    } catch (thrown) {
+      // The batch is written, so an error would be the wrong answer.
+      if (thrown instanceof QuireError) return undefined;
+      throw thrown;
+    } finally {
+      this.#reading.release();
+      inflight.give(batch.body.length);
+    }
+  }
+
+  /** @param batch the request's batch, without deltas unless it is compressed @throws QuireError THROTTLED */
+  #enqueue(request: ProduceRequest, batch: OfferedBatch, replica: Replica, done: Done): void {
+    const { inflight, partitions } = this.#options;
+    inflight.take(batch.body.length);
+    const lines = this.#lines.get(request.topic) ?? new Map<string, Line>();
+    const line = lines.get(keyOf(request)) ?? { last: Promise.resolve(), refusals: 0 };
+    this.#lines.set(request.topic, lines.set(keyOf(request), line));
+    const [refusals, term] = [line.refusals, replica.term];
+    const answer: Done = (outcome) => {
+      if (outcome instanceof QuireError && outcome.retry !== "never") line.refusals += 1;
+      done(outcome);
+    };
+    const last: Promise<void> = line.last.then(async () => {
+      try {
+        const cleared = batch.compression === Compression.none ? batch : await this.#unpackAndClear(batch);
+        if (line.refusals !== refusals || partitions.leading(request).replica !== replica || replica.term !== term) throw interrupted(request);
+        if (this.#isStamped(request)) this.#stamp({ ...request, batch: cleared, hasWaited: true }, answer);
+        else produce(this.#options, { ...request, hasWaited: true }, answer);
+      } catch (thrown) {
+        this.#refuse(request, thrown, answer);
+      }
+      inflight.give(batch.body.length);
+      if (line.last === last) lines.delete(keyOf(request));
+      if (lines.size === 0) this.#lines.delete(request.topic);
+    });
+    line.last = last;
+  }
+
+  async #unpackAndClear(batch: OfferedBatch): Promise<OfferedBatch> {
+    const pause = (): Promise<void> => new Promise((resolve) => this.#options.clock.soon(resolve));
+    return { ...batch, ...(await withSlot(this.#unpacking, () => this.#services.records.clearCompressedDeltas(batch, pause))) };
+  }
+}
+
+const keyOf = ({ partition, batch }: ProduceRequest): string => `${partition}/${batch.producerId}`;
+
+const interrupted = ({ topic, partition }: ProduceRequest): QuireError =>
+  new QuireError("NOT_READY", `${topic}/${partition} has had an election or refused an earlier batch while this one waited; try again in a moment`, {
+    retryAfterMs: 20,
+  });

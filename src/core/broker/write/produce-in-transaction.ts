@@ -1,0 +1,43 @@
+import { InvariantError } from "../../../base/assert.js";
+import { QuireError } from "../../../base/errors.js";
+import type { ProduceRequest, ProduceResult } from "../data-plane-port.js";
+import type { Participant } from "../transactions/participant/participant.js";
+import type { AppendTimes } from "./append-times.js";
+import { noteRefusal, type ProduceOptions } from "./produce.js";
+
+/** Like `produce`, for a batch of a Kafka producer's transaction. The batch does not name its transaction, so it may have to wait for the coordinator. */
+export function produceInTransaction(
+  options: ProduceOptions,
+  appendTimes: AppendTimes,
+  request: ProduceRequest,
+  transactionalId: string,
+  done: (outcome: ProduceResult | Error) => void,
+): void {
+  const { producerId, producerEpoch, body } = request.batch;
+  const refuse = (thrown: unknown): void => {
+    if (thrown instanceof InvariantError) throw thrown;
+    done(noteRefusal(options, request, thrown));
+  };
+  let participant: Participant;
+  try {
+    participant = options.transactions.participant(request, options.partitions.serving(request).replica);
+    options.inflight.take(body.length);
+  } catch (thrown) {
+    refuse(thrown);
+    return;
+  }
+  participant.admit({ transactionalId, producerId, producerEpoch }, (outcome) => {
+    options.inflight.give(body.length);
+    try {
+      if (outcome instanceof QuireError) throw outcome;
+      // The answer holds for one term of one partition, and a topic may have been created again.
+      if (!participant.isLed || options.partitions.serving(request).replica !== participant.replica) throw hasChanged(request);
+      appendTimes.produce(request, done, outcome);
+    } catch (thrown) {
+      refuse(thrown);
+    }
+  });
+}
+
+const hasChanged = ({ topic, partition }: ProduceRequest): QuireError =>
+  new QuireError("NOT_READY", `${topic}/${partition} has changed while the batch waited for its transaction; try again in a moment`, { retryAfterMs: 20 });

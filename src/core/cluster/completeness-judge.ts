@@ -1,0 +1,126 @@
+/** Decides from the brokers' reports which replicas are complete. */
+
+import type { ReplicaCondition } from "../../base/cluster/replica-condition.js";
+import type { LogIndex, NodeId, ReplicaSetId, Term } from "../../base/ids.js";
+import type { CompletenessReport, IncompleteReplica, OwnReplica } from "./completeness.js";
+
+export interface ReplicaSetMembers {
+  readonly replicaSetId: ReplicaSetId;
+  readonly nodeIds: readonly NodeId[];
+}
+
+/**
+ * The term and the commit index that a leader had when it first reported in a survey. A complete replica is in this term and has all entries up to this log
+ * index.
+ */
+interface Goal {
+  readonly term: Term;
+  readonly committed: LogIndex;
+}
+export type Goals = Map<ReplicaSetId, Goal>;
+
+interface Reported {
+  readonly nodeId: NodeId;
+  readonly replica: OwnReplica;
+}
+
+/** The reports of the brokers in one round of a survey, grouped by replica set. */
+export class Reports {
+  readonly #from = new Set<NodeId>();
+  readonly #own = new Map<ReplicaSetId, Reported[]>();
+  readonly #lagging = new Map<ReplicaSetId, IncompleteReplica[]>();
+
+  add(nodeId: NodeId, { own, lagging }: CompletenessReport): void {
+    this.#from.add(nodeId);
+    for (const replica of own) addTo(this.#own, { nodeId, replica }, replica.replicaSetId);
+    for (const replica of lagging) addTo(this.#lagging, replica, replica.replicaSetId);
+  }
+
+  has(from: NodeId): boolean {
+    return this.#from.has(from);
+  }
+  own(id: ReplicaSetId): readonly Reported[] {
+    return this.#own.get(id) ?? [];
+  }
+  lagging(id: ReplicaSetId): readonly IncompleteReplica[] {
+    return this.#lagging.get(id) ?? [];
+  }
+}
+
+function addTo<Item>(lists: Map<ReplicaSetId, Item[]>, item: Item, id: ReplicaSetId): void {
+  const list = lists.get(id);
+  if (list === undefined) lists.set(id, [item]);
+  else list.push(item);
+}
+
+export interface Evidence {
+  readonly reports: Reports;
+  /**
+   * The goal of each replica set in this survey. A goal does not change within a term. If it followed the commit index, replicas might never reach it under
+   * load.
+   */
+  readonly goals: Goals;
+  readonly isAlive: (nodeId: NodeId) => boolean;
+}
+
+/** Returns the replicas of the given replica sets that are not known to be complete. Adds the goals of new terms to `evidence.goals`. */
+export function judge(sets: readonly ReplicaSetMembers[], evidence: Evidence): IncompleteReplica[] {
+  const { reports, goals } = evidence;
+  const incomplete: IncompleteReplica[] = [];
+  for (const { replicaSetId, nodeIds } of sets) {
+    const replicas = reports.own(replicaSetId);
+    const goal = goalOf(replicaSetId, replicas, goals);
+    for (const nodeId of nodeIds) {
+      const replica = replicas.find((reported) => reported.nodeId === nodeId)?.replica;
+      const lag = reports.lagging(replicaSetId).find((other) => other.nodeId === nodeId);
+      const condition =
+        ownCondition(nodeId, replica, evidence) ?? conditionInSet(replica, lag, goal) ?? (isFullyReported(nodeIds, evidence) ? "leaderless" : "unknown");
+      if (condition !== "complete") incomplete.push({ replicaSetId, nodeId, condition, missing: condition === "down" ? undefined : lag?.missing });
+    }
+  }
+  return incomplete;
+}
+
+/** Returns the replica's problem if it can be seen without the leader's report, otherwise undefined. */
+function ownCondition(nodeId: NodeId, replica: OwnReplica | undefined, { reports, isAlive }: Evidence): ReplicaCondition | undefined {
+  if (!isAlive(nodeId)) return "down";
+  if (!reports.has(nodeId)) return "unknown";
+  return replica === undefined || replica.condition === "complete" ? undefined : replica.condition;
+}
+
+function conditionInSet(replica: OwnReplica | undefined, lag: IncompleteReplica | undefined, goal: Goal | undefined): ReplicaCondition | undefined {
+  if (goal === undefined) return undefined;
+  // Only the leader's report can contain these two conditions.
+  if (lag?.condition === "joining" || lag?.condition === "snapshot") return lag.condition;
+  if (replica === undefined) return "absent";
+  return replica.term === goal.term && replica.match >= goal.committed ? "complete" : "behind";
+}
+
+/** Whether every live broker of a replica set has reported. If not, the missing report may be that of the leader. */
+const isFullyReported = (nodeIds: readonly NodeId[], { reports, isAlive }: Evidence): boolean =>
+  nodeIds.every((nodeId) => !isAlive(nodeId) || reports.has(nodeId));
+
+/**
+ * Returns the goal of a replica set. Adds it to `goals` first if the leader has a new term. Returns undefined if the reports do not prove which replica is the
+ * newest leader.
+ */
+function goalOf(replicaSetId: ReplicaSetId, replicas: readonly Reported[], goals: Goals): Goal | undefined {
+  const leader = replicas.find(({ replica }) => isNewest(replica, replicas))?.replica;
+  if (leader?.leading === undefined) return undefined;
+  const { term, leading } = leader;
+  const known = goals.get(replicaSetId);
+  if (known?.term === term) return known;
+  const goal = { term, committed: leading.committed };
+  goals.set(replicaSetId, goal);
+  return goal;
+}
+
+/**
+ * Whether the replica is a leader, and the reports prove that no later term has a leader. A leader of a later term would need the votes of R voters, which
+ * would then be in that term. This is impossible if more than N − R voters are still in this replica's term.
+ */
+function isNewest({ leading, term }: OwnReplica, replicas: readonly Reported[]): boolean {
+  if (leading === undefined) return false;
+  const { voters, readQuorum } = leading;
+  return replicas.filter(({ replica }) => replica.term === term && voters.includes(replica.replicaId)).length > voters.length - readQuorum;
+}

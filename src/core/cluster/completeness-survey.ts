@@ -1,0 +1,135 @@
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
+import type { Clock } from "../../base/ports.js";
+import { delay } from "../../base/waiting.js";
+import { allTopics } from "./all-topics.js";
+import type { CompletenessReport, IncompleteReplica } from "./completeness.js";
+import { type Goals, judge, type ReplicaSetMembers, Reports } from "./completeness-judge.js";
+import type { ClusterView, TopicInfo } from "./view.js";
+
+export interface Completeness {
+  readonly incomplete: readonly IncompleteReplica[];
+  /** The estimated time until all replicas of a broker are complete, at the rate measured during the survey. Brokers without a known rate are left out. */
+  readonly remainingMs: ReadonlyMap<NodeId, number>;
+}
+
+export interface CompletenessSurveyOptions {
+  readonly view: ClusterView;
+  /** Requests the report of a live broker, which may be this one, on the given replica sets. An empty list means all replica sets. */
+  readonly report: (from: NodeId, ids: readonly ReplicaSetId[]) => Promise<CompletenessReport>;
+  /** Returns the brokers whose replicas of the cluster metadata should be voters. */
+  readonly metadataVoters: () => readonly NodeId[];
+  readonly clock: Clock;
+}
+
+/**
+ * The time after which a survey does not collect the reports again. It is long enough for replicas that are slightly behind to reach the commit index from the
+ * beginning of the survey.
+ */
+const REACH_MS_MAX = 1_000;
+const RATE_MS_MIN = REACH_MS_MAX / 2;
+const PAUSE_MS_MIN = 10;
+const PAUSE_MS_MAX = 250;
+/** The number of replica sets that are judged in one turn of the event loop. A larger number would delay other work. */
+const SETS_PER_TURN = 1_000;
+
+/**
+ * Finds incomplete replicas. Collects the reports of all live brokers, and collects them again for up to about a second while an incomplete replica may still
+ * become complete.
+ */
+export class CompletenessSurvey {
+  readonly #options: CompletenessSurveyOptions;
+  #running: Promise<unknown> = Promise.resolve();
+  #next: Promise<Completeness> | undefined;
+
+  constructor(options: CompletenessSurveyOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Surveys all replicas of the cluster, including those of its metadata. A call during a running survey gets the result of the next survey, because the
+   * reports of the running survey may be older than the call.
+   */
+  ofCluster(): Promise<Completeness> {
+    this.#next ??= this.#running.then(() => {
+      this.#next = undefined;
+      const { view, metadataVoters } = this.#options;
+      const voters = metadataVoters();
+      // A metadata learner on a broker that is down is not counted as incomplete, because no quorum needs it.
+      const nodeIds = view
+        .brokers()
+        .map(({ nodeId }) => nodeId)
+        .filter((nodeId) => voters.includes(nodeId) || view.isAlive(nodeId));
+      const answer = this.#survey([{ replicaSetId: METADATA_REPLICA_SET, nodeIds }, ...allTopics(view).flatMap(membersOf)], []);
+      this.#running = answer.catch(() => undefined);
+      return answer;
+    });
+    return this.#next;
+  }
+
+  ofTopic(topic: TopicInfo): Promise<Completeness> {
+    return this.#survey(
+      membersOf(topic),
+      topic.assignments.map(({ replicaSetId }) => replicaSetId),
+    );
+  }
+
+  /** @param about the ids of the replica sets, which are passed to `report`; empty for a survey of the whole cluster */
+  async #survey(sets: readonly ReplicaSetMembers[], about: readonly ReplicaSetId[]): Promise<Completeness> {
+    const { clock } = this.#options;
+    const beganMs = clock.monotonicMs();
+    const goals: Goals = new Map();
+    let incomplete = await this.#judgeAll(sets, about, goals);
+    const before = missingBytes(incomplete);
+    for (let pauseMs = PAUSE_MS_MIN; incomplete.some(mayReach) && clock.monotonicMs() - beganMs < REACH_MS_MAX; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+      await delay(clock, pauseMs);
+      const open = new Set(incomplete.map(({ replicaSetId }) => replicaSetId));
+      const rest = sets.filter(({ replicaSetId }) => open.has(replicaSetId));
+      incomplete = await this.#judgeAll(rest, [...open], goals);
+    }
+    return { incomplete, remainingMs: remaining(before, missingBytes(incomplete), clock.monotonicMs() - beganMs) };
+  }
+
+  async #judgeAll(sets: readonly ReplicaSetMembers[], about: readonly ReplicaSetId[], goals: Goals): Promise<readonly IncompleteReplica[]> {
+    const { view, report, clock } = this.#options;
+    const reports = new Reports();
+    const alive = view.brokers().filter(({ nodeId }) => view.isAlive(nodeId));
+    // A broker whose report fails is left out of `reports`.
+    await Promise.allSettled(alive.map(async ({ nodeId }) => reports.add(nodeId, await report(nodeId, about))));
+    const incomplete: IncompleteReplica[] = [];
+    for (let at = 0; at < sets.length; at += SETS_PER_TURN) {
+      if (at > 0) await new Promise<void>((resolve) => clock.soon(resolve));
+      incomplete.push(...judge(sets.slice(at, at + SETS_PER_TURN), { reports, goals, isAlive: (id) => view.isAlive(id) }));
+    }
+    return incomplete;
+  }
+}
+
+/** Whether the replica may become complete during the survey. A replica takes longer if its broker is down or a report is missing. */
+const mayReach = ({ condition }: IncompleteReplica): boolean => condition !== "down" && condition !== "unknown";
+
+const membersOf = ({ assignments }: TopicInfo): ReplicaSetMembers[] =>
+  assignments.map(({ replicaSetId, replicas }) => ({ replicaSetId, nodeIds: replicas.map(({ nodeId }) => nodeId) }));
+
+/** Returns the number of bytes that the replicas of each broker lack; undefined if the number is unknown. */
+function missingBytes(incomplete: readonly IncompleteReplica[]): ReadonlyMap<NodeId, number | undefined> {
+  const bytes = new Map<NodeId, number | undefined>();
+  for (const { nodeId, missing } of incomplete) {
+    const sum = bytes.has(nodeId) ? bytes.get(nodeId) : 0;
+    bytes.set(nodeId, missing === undefined || sum === undefined ? undefined : sum + missing.bytes);
+  }
+  return bytes;
+}
+
+function remaining(
+  before: ReadonlyMap<NodeId, number | undefined>,
+  now: ReadonlyMap<NodeId, number | undefined>,
+  elapsedMs: number,
+): ReadonlyMap<NodeId, number> {
+  const left = new Map<NodeId, number>();
+  if (elapsedMs < RATE_MS_MIN) return left;
+  for (const [nodeId, bytes = 0] of now) {
+    const done = (before.get(nodeId) ?? 0) - bytes;
+    if (bytes > 0 && done > 0) left.set(nodeId, Math.round((bytes / done) * elapsedMs));
+  }
+  return left;
+}

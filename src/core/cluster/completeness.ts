@@ -1,0 +1,133 @@
+/**
+ * Defines which replicas are complete. A survey asks all brokers for reports on their replicas. A replica is complete if it has on disk every entry that was
+ * committed when the survey began, is in the term of its leader, and votes if it should be a voter. Entries that are committed during the survey do not count.
+ * Otherwise, a replica that is a few milliseconds behind might never be complete under load.
+ *
+ * Every broker reports on its own replicas, and reports the commit index of each replica set that it leads. The replicas exchange no messages for this, so
+ * sleeping replica sets are not woken.
+ *
+ * Two decisions deliberately require less than a complete replica: when a learner may vote (`learner-catch-up.ts`), and when a voter may become the leader
+ * (`transfer-leader.ts`).
+ */
+
+import type { ReplicaCondition } from "../../base/cluster/replica-condition.js";
+import { indexPlus, type LogIndex, logIndex, type NodeId, type ReplicaId, type ReplicaSetId, type Term } from "../../base/ids.js";
+import type { Replica, ReplicaManager } from "../replica/replica-ports.js";
+import type { TargetConfiguration } from "./metadata/metadata-state.js";
+
+/** An estimated number of records and their size. */
+export interface Amount {
+  readonly records: number;
+  readonly bytes: number;
+}
+
+export interface IncompleteReplica {
+  readonly replicaSetId: ReplicaSetId;
+  readonly nodeId: NodeId;
+  readonly condition: ReplicaCondition;
+  /** The amount of data that the replica lacks; undefined if unknown. */
+  readonly missing: Amount | undefined;
+}
+
+/**
+ * The part of a report that only a leader provides. A former leader that has not learned of the new term provides this part too. The reports of the voters then
+ * show the new term.
+ */
+export interface Leading {
+  readonly committed: LogIndex;
+  readonly voters: readonly ReplicaId[];
+  readonly readQuorum: number;
+}
+
+/** A broker's report on one of its replicas. */
+export interface OwnReplica {
+  readonly replicaSetId: ReplicaSetId;
+  readonly replicaId: ReplicaId;
+  readonly term: Term;
+  /** The last log index up to which the replica's log on disk is known to equal the log of this term's leader. */
+  readonly match: LogIndex;
+  /** Present if the replica is a leader that may serve clients, otherwise undefined. */
+  readonly leading: Leading | undefined;
+  /** `complete` if the broker knows of no problem, otherwise `failed` or `doubt`. */
+  readonly condition: ReplicaCondition;
+}
+
+export interface CompletenessReport {
+  readonly own: readonly OwnReplica[];
+  /** The incomplete replicas of the replica sets that the reporting broker leads. */
+  readonly lagging: readonly IncompleteReplica[];
+}
+
+export interface ReportOptions {
+  readonly host: Pick<ReplicaManager, "get" | "all">;
+  readonly targetOf: (id: ReplicaSetId) => TargetConfiguration | undefined;
+}
+
+/** Returns this broker's report on the given replica sets, or on all if the list is empty. */
+export function reportCompleteness({ host, targetOf }: ReportOptions, ids: readonly ReplicaSetId[]): CompletenessReport {
+  const replicas = ids.length === 0 ? [...host.all()] : ids.flatMap((id) => host.get(id) ?? []);
+  return {
+    own: replicas.map(ownReplica),
+    lagging: replicas.filter(({ serving }) => serving).flatMap((leader) => lagging(leader, targetOf(leader.replicaSetId))),
+  };
+}
+
+function ownReplica(replica: Replica): OwnReplica {
+  const { replicaSetId, replicaId, term, serving, commitIndex, configuration, failure, log } = replica;
+  return {
+    replicaSetId,
+    replicaId,
+    term,
+    match: replica.progressOf(replicaId)?.match ?? logIndex(0),
+    leading: serving ? { committed: commitIndex, voters: configuration.voters.map((voter) => voter.replicaId), readQuorum: configuration.r } : undefined,
+    condition: failure !== undefined ? "failed" : log.doubt !== undefined ? "doubt" : "complete",
+  };
+}
+
+function lagging(leader: Replica, target: TargetConfiguration | undefined): IncompleteReplica[] {
+  const { replicaSetId, log, commitIndex } = leader;
+  const { voters = [], learners = [] } = target ?? {};
+  return [...voters, ...learners].flatMap((member): IncompleteReplica[] => {
+    // A replica that has not been added to the configuration of its replica set is assumed to have no entries.
+    const { match, takesSnapshot, votes } = leader.progressOf(member.replicaId) ?? { match: logIndex(0), takesSnapshot: false, votes: false };
+    const isMeantToVote = voters.includes(member);
+    const condition = takesSnapshot ? "snapshot" : isMeantToVote && !votes ? "joining" : "behind";
+    if (condition === "behind" && (match === undefined || match >= commitIndex)) return [];
+    return [{ replicaSetId, nodeId: member.nodeId, condition, missing: match === undefined ? undefined : amountAfter(log, copiedAfter(leader, match)) }];
+  });
+}
+
+/** Returns the log index after which a follower copies entries. One that is empty, or behind the leader's log, skips those in the object store. */
+export const copiedAfter = ({ log, machine }: Pick<Replica, "log" | "machine">, match: LogIndex): LogIndex =>
+  match === 0 || match < log.logStart.index ? logIndex(Math.max(match, machine.storedThrough?.() ?? 0)) : match;
+
+type MeasuredLog = Pick<Replica["log"], "logStart" | "startOffset" | "endOffset" | "bytes" | "lastIndex" | "segments">;
+
+/** Estimates like `estimateAfter`. The number of records is exact if the entry after `match` is in memory. */
+export function amountAfter(log: MeasuredLog & Pick<Replica["log"], "readCached">, match: LogIndex): Amount {
+  const { records, bytes } = estimateAfter(log, match);
+  const next = indexPlus(match, 1);
+  const frame = match < log.logStart.index || match >= log.lastIndex ? undefined : log.readCached(next, next, 1, "outline")?.[0];
+  return { records: frame === undefined ? Math.ceil(records) : log.endOffset - frame.baseOffset, bytes: Math.ceil(bytes) };
+}
+
+/**
+ * Estimates how many records and bytes a log contains after the log index `match`, without reading it. They are assumed to be spread evenly over the entries of
+ * each segment. The results are not rounded.
+ */
+export function estimateAfter(log: MeasuredLog, match: LogIndex): Amount {
+  const closed = log.segments();
+  const closedBytes = closed.reduce((sum, { bytes }) => sum + bytes, 0);
+  const head = { last: { index: log.lastIndex }, endOffset: log.endOffset, bytes: log.bytes - closedBytes };
+  let records = 0;
+  let bytes = 0;
+  let before: Pick<typeof head, "last" | "endOffset"> = { last: log.logStart, endOffset: log.startOffset };
+  for (const segment of [...closed, head]) {
+    const entries = segment.last.index - before.last.index;
+    const share = entries === 0 ? 0 : Math.min(1, Math.max(0, (segment.last.index - match) / entries));
+    records += share * (segment.endOffset - before.endOffset);
+    bytes += share * segment.bytes;
+    before = segment;
+  }
+  return { records, bytes };
+}

@@ -1,0 +1,17 @@
+import { SECURITY_LEVEL } from "../../../base/feature-level.js";
+import { usersNotEnabled } from "../../../base/refusals.js";
+import type { AccessAdmin } from "../access-info.js";
+import type { ControllerOptions } from "./controller.js";
+import type { MetadataLeader } from "./metadata-leader.js";
+
+export const accessAdmin = (leader: MetadataLeader, { view }: Pick<ControllerOptions, "view">): AccessAdmin => ({
+  changeAccess: (command) =>
+    leader.confirmRefusals(() => {
+      if (view.featureLevel < SECURITY_LEVEL) throw usersNotEnabled(view.featureLevel);
+      return leader.propose(command);
+    }),
+  async newestAccessVersion() {
+    await leader.check().readIndex();
+    return view.access.version;
+  },
+});

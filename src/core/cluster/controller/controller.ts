@@ -1,0 +1,79 @@
+import type { NodeId } from "../../../base/ids.js";
+import type { Clock, Logger, Random } from "../../../base/ports.js";
+import { amqpAdmin } from "../../../protocols/amqp/state/amqp-admin.js";
+import type { AmqpAdmin } from "../../../protocols/amqp/state/amqp-info.js";
+import { mqttAdmin } from "../../../protocols/mqtt/state/mappings/mqtt-admin.js";
+import type { MqttAdmin } from "../../../protocols/mqtt/state/mappings/mqtt-info.js";
+import type { ReplicaManager } from "../../replica/replica-ports.js";
+import type { AccessAdmin } from "../access-info.js";
+import type { BalanceAdmin } from "../balance-info.js";
+import type { BrokersAdmin } from "../broker-info.js";
+import type { LocalView } from "../local-view.js";
+import type { MetadataMachine } from "../metadata/metadata-machine.js";
+import type { MovesAdmin } from "../move-info.js";
+import type { ReportMoves } from "../moves/move-report.js";
+import type { QueuesAdmin } from "../queue-info.js";
+import type { ClusterAdmin, TopicPartition, TopicSettings } from "../view.js";
+import { accessAdmin } from "./access-admin.js";
+import { balanceAdmin } from "./balance-admin.js";
+import { brokersAdmin, type EvacuationAdmin } from "./brokers-admin.js";
+import { groupsAdmin } from "./groups-admin.js";
+import { MetadataLeader } from "./metadata-leader.js";
+import { movesAdmin } from "./moves-admin.js";
+import { type ProducerNamesAdmin, producersAdmin } from "./producers-admin.js";
+import { queuesAdmin } from "./queues-admin.js";
+import { type QuorumAdmin, quorumAdmin } from "./quorum-admin.js";
+import { topicsAdmin } from "./topics-admin.js";
+import { transferLeader } from "./transfer-leader.js";
+
+export interface ControllerOptions {
+  readonly view: LocalView;
+  readonly machine: MetadataMachine;
+  readonly host: Pick<ReplicaManager, "get">;
+  readonly topicDefaults: TopicSettings;
+  /** Whether this broker has `tiering.store`. Default: false. */
+  readonly hasStore?: boolean;
+  /** The default for new topics. It is not in `topicDefaults`, because internal topics and those of AMQP queues do not get it. */
+  readonly localRetentionMs?: number;
+  readonly reportMoves: ReportMoves;
+  /** Whether a broker's disk has room for records. */
+  readonly hasRoom: (broker: NodeId) => boolean;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+export type Controller = ClusterAdmin &
+  BrokersAdmin &
+  EvacuationAdmin &
+  MovesAdmin &
+  BalanceAdmin &
+  QueuesAdmin &
+  AccessAdmin &
+  AmqpAdmin &
+  MqttAdmin &
+  QuorumAdmin &
+  ProducerNamesAdmin &
+  ReturnType<typeof groupsAdmin>;
+
+/**
+ * Creates the interface through which a broker changes the cluster. Every broker has one, but only the metadata's leader accepts changes to the metadata. The
+ * other brokers refuse them.
+ */
+export function createController(options: ControllerOptions): Controller {
+  const leader = new MetadataLeader(options);
+  return {
+    ...topicsAdmin(leader, options),
+    ...brokersAdmin(leader, options),
+    ...movesAdmin(leader, options),
+    ...balanceAdmin(leader, options),
+    ...producersAdmin(leader, options),
+    ...groupsAdmin(leader, options),
+    ...queuesAdmin(leader, options),
+    ...accessAdmin(leader, options),
+    ...amqpAdmin(leader, options),
+    ...mqttAdmin(leader, options),
+    ...quorumAdmin(leader, options.view.self),
+    transferLeader: (at: TopicPartition, to: NodeId) => transferLeader(options, at, to),
+  };
+}

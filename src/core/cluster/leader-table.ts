@@ -1,0 +1,92 @@
+import type { NodeId, ReplicaSetId, Term } from "../../base/ids.js";
+import type { Leadership, PartitionLeader } from "./view.js";
+
+interface Row {
+  readonly term: Term;
+  /** Undefined after the leader of this term has resigned. */
+  readonly nodeId: NodeId | undefined;
+  /** The monotonic time at which this broker learned of the leader or of its resignation. */
+  readonly sinceMs: number;
+}
+
+/**
+ * The known leader of each replica set. The announcement with the highest term wins. A row is kept after its leader has resigned, so that a late announcement
+ * for an older term is ignored.
+ */
+export class LeaderTable {
+  readonly #rows = new Map<ReplicaSetId, Row>();
+  readonly #ledBy = new Map<NodeId, Set<ReplicaSetId>>();
+
+  leader(id: ReplicaSetId): (PartitionLeader & { readonly sinceMs: number }) | undefined {
+    const row = this.#rows.get(id);
+    return row?.nodeId === undefined ? undefined : { nodeId: row.nodeId, term: row.term, sinceMs: row.sinceMs };
+  }
+
+  ledBy(nodeId: NodeId): ReadonlySet<ReplicaSetId> {
+    return this.#ledBy.get(nodeId) ?? NONE;
+  }
+
+  /**
+   * Sets the leader of a replica set. Does nothing if a later term, or a leader of the same term, is known. Returns whether the known leader or its term has
+   * changed.
+   */
+  claim(id: ReplicaSetId, nodeId: NodeId, term: Term, nowMs: number): boolean {
+    const row = this.#rows.get(id);
+    if (row !== undefined && (row.term > term || (row.term === term && row.nodeId !== undefined))) return false;
+    this.#set(id, { term, nodeId, sinceMs: nowMs });
+    return true;
+  }
+
+  /**
+   * Removes the broker `nodeId` as the leader of a replica set. Does nothing if another leader or a later term is known. Returns whether the known leader has
+   * changed.
+   */
+  resign(id: ReplicaSetId, nodeId: NodeId, term: Term, nowMs: number): boolean {
+    const row = this.#rows.get(id);
+    if (row?.nodeId !== nodeId || row.term > term) return false;
+    this.#set(id, { term: row.term, nodeId: undefined, sinceMs: nowMs });
+    return true;
+  }
+
+  /**
+   * Applies an announcement by the broker `from`. `full` means that `list` contains all leaderships of that broker. Returns the replica sets whose known leader
+   * or its term has changed.
+   */
+  announced(from: NodeId, list: readonly Leadership[], full: boolean, nowMs: number): ReplicaSetId[] {
+    const changed: ReplicaSetId[] = [];
+    if (full) {
+      const leads = new Set(list.filter((line) => line.leads).map((line) => line.replicaSetId));
+      for (const id of [...this.ledBy(from)]) {
+        const row = this.#rows.get(id);
+        if (!leads.has(id) && row !== undefined && this.resign(id, from, row.term, nowMs)) changed.push(id);
+      }
+    }
+    for (const { replicaSetId, term, leads } of list) {
+      if (leads ? this.claim(replicaSetId, from, term, nowMs) : this.resign(replicaSetId, from, term, nowMs)) changed.push(replicaSetId);
+    }
+    return changed;
+  }
+
+  /** Removes the row of a replica set, for example because the set was deleted. */
+  forget(id: ReplicaSetId): void {
+    const row = this.#rows.get(id);
+    if (row?.nodeId !== undefined) this.#ledBy.get(row.nodeId)?.delete(id);
+    this.#rows.delete(id);
+  }
+
+  /** Returns all replica sets in the table, including those whose leader has resigned. */
+  ids(): Iterable<ReplicaSetId> {
+    return this.#rows.keys();
+  }
+
+  #set(id: ReplicaSetId, row: Row): void {
+    this.forget(id);
+    this.#rows.set(id, row);
+    if (row.nodeId === undefined) return;
+    const led = this.#ledBy.get(row.nodeId) ?? new Set();
+    led.add(id);
+    this.#ledBy.set(row.nodeId, led);
+  }
+}
+
+const NONE: ReadonlySet<ReplicaSetId> = new Set();

@@ -1,0 +1,76 @@
+import type { AccessRule, Quota } from "../../base/access/access.js";
+import type { IdentityView, StoredUser } from "./access-info.js";
+import type { Access } from "./metadata/access.js";
+
+/** The parts of `MetadataMachine` that `LocalAccess` needs. */
+interface AccessSource {
+  readonly state: { readonly sections: { readonly access: Access } };
+  watch(changed: () => void): unknown;
+}
+
+/** This broker's view of users, rules and quotas. Unlike the section of the metadata, it stays the same object when a snapshot is restored. */
+export class LocalAccess implements IdentityView {
+  readonly #source: AccessSource;
+  readonly #watchers = new Set<() => void>();
+
+  constructor(source: AccessSource) {
+    this.#source = source;
+    let seen = this.version;
+    source.watch(() => {
+      if (seen === this.version) return;
+      seen = this.version;
+      for (const changed of [...this.#watchers]) changed();
+    });
+  }
+
+  get #section(): Access {
+    return this.#source.state.sections.access;
+  }
+
+  get version(): number {
+    return this.#section.version;
+  }
+
+  get quotaCount(): number {
+    return this.#section.quotas.count;
+  }
+
+  user(name: string): StoredUser | undefined {
+    return this.#section.users.all.get(name);
+  }
+
+  userOfToken(id: string): StoredUser | undefined {
+    return this.#section.users.ofToken(id);
+  }
+
+  users(): Iterable<StoredUser> {
+    return this.#section.users.all.values();
+  }
+
+  rolesOf(user: string): readonly string[] {
+    return this.user(user)?.roles ?? NO_ROLES;
+  }
+
+  rulesOf(principal: string): readonly AccessRule[] {
+    return this.#section.rules.of(principal);
+  }
+
+  rules(): Iterable<AccessRule> {
+    return this.#section.rules.all();
+  }
+
+  quota(of: Pick<Quota, "user" | "clientId">): Quota | undefined {
+    return this.#section.quotas.get(of);
+  }
+
+  quotas(): Iterable<Quota> {
+    return this.#section.quotas.all();
+  }
+
+  watch(changed: () => void): () => void {
+    this.#watchers.add(changed);
+    return () => this.#watchers.delete(changed);
+  }
+}
+
+const NO_ROLES: readonly string[] = [];

@@ -1,0 +1,330 @@
+import { placeOf } from "../../base/algorithms/sorted-names.js";
+import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
+import type { Clock } from "../../base/ports.js";
+import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
+import { LocalAmqp } from "../../protocols/amqp/state/local-amqp.js";
+import type { MqttInfo } from "../../protocols/mqtt/state/mappings/mqtt-info.js";
+import type { Replica } from "../replica/replica-ports.js";
+import type { GroupInfo, GroupsView } from "./group-info.js";
+import { LeaderTable } from "./leader-table.js";
+import { LocalAccess } from "./local-access.js";
+import type { StoredBroker } from "./metadata/brokers.js";
+import type { MetadataMachine } from "./metadata/metadata-machine.js";
+import type { MetadataChange } from "./metadata/metadata-section.js";
+import type { MetadataSections } from "./metadata/metadata-sections.js";
+import type { StoredPartition } from "./metadata/partitions.js";
+import type { StoredTopic } from "./metadata/topics.js";
+import type { BrokerInfo, ClusterView, Leadership, PartitionLeader, TopicPartition, ViewChange } from "./view.js";
+
+export interface LocalViewOptions {
+  readonly self: NodeId;
+  readonly incarnation: string;
+  readonly machine: MetadataMachine;
+  readonly clock: Clock;
+}
+
+type MetadataReplica = Pick<Replica, "current"> & Partial<Pick<Replica, "failure">>;
+
+interface PendingChange extends ViewChange {
+  all: boolean;
+  readonly topics: Set<string>;
+  readonly leaders: Set<ReplicaSetId>;
+}
+
+/**
+ * The maximum number of changed topics that are inserted into the sorted list one by one. If one command changes more topics, the whole list is sorted again,
+ * because each insertion moves the rest of the list.
+ */
+const INSERTED_MAX = 16;
+
+interface Link {
+  readonly incarnation: string;
+  /** The newest feature level that the broker supports. */
+  readonly featureLevel: number;
+  readonly sinceMs: number;
+}
+
+/**
+ * This broker's view of the cluster. Topics and brokers come from the metadata that this broker has applied. Leaders come from the announcements of other
+ * brokers and from this broker's own replicas. Another broker counts as alive while the link to it is up. The cost of a leadership change does not depend on
+ * the number of partitions.
+ */
+export class LocalView implements ClusterView, GroupsView {
+  readonly self: NodeId;
+  readonly access: LocalAccess;
+  readonly amqp: LocalAmqp;
+  readonly #incarnation: string;
+  readonly #machine: MetadataMachine;
+  readonly #clock: Clock;
+  readonly #leaders = new LeaderTable();
+  readonly #links = new Map<NodeId, Link>();
+  readonly #misplaced = new Set<ReplicaSetId>();
+  readonly #watchers = new Set<(change: ViewChange) => void>();
+  readonly #groupWatchers = new Set<(names: readonly string[]) => void>();
+  #version = 1;
+  /** The changes since watchers were last called. */
+  #pending: PendingChange | undefined;
+  #ready = false;
+  #metadataReplica: MetadataReplica | undefined;
+  #sortedTopics: readonly StoredTopic[] | undefined;
+  #sortedBrokers: readonly StoredBroker[] | undefined;
+  #sortedGroups: readonly GroupInfo[] | undefined;
+
+  constructor({ self, incarnation, machine, clock }: LocalViewOptions) {
+    this.self = self;
+    this.#incarnation = incarnation;
+    this.#machine = machine;
+    this.#clock = clock;
+    this.access = new LocalAccess(machine);
+    this.amqp = new LocalAmqp(machine);
+    machine.watch((change) => this.#metadataChanged(change));
+  }
+
+  get #metadata(): MetadataSections {
+    return this.#machine.state.sections;
+  }
+
+  get clusterId(): string {
+    return this.#machine.state.founding.clusterId;
+  }
+
+  get version(): number {
+    return this.#version;
+  }
+
+  get controller(): NodeId | undefined {
+    return this.leader(METADATA_REPLICA_SET)?.nodeId;
+  }
+
+  /**
+   * Becomes true when this broker has applied all entries that the metadata's leader has reported as committed, and the metadata contains this broker's present
+   * incarnation. Before that, the local log may be old, or shortened by damage, so a topic that is missing from it may exist.
+   */
+  get ready(): boolean {
+    // A failed replica applies no further entries, so this view may be out of date.
+    if (this.#metadataReplica?.failure !== undefined) return false;
+    if (this.#ready || this.#metadataReplica === undefined) return this.#ready;
+    this.#ready = this.#metadataReplica.current && this.#metadata.brokers.all.get(this.self)?.incarnation === this.#incarnation;
+    return this.#ready;
+  }
+
+  brokers(): readonly BrokerInfo[] {
+    this.#sortedBrokers ??= [...this.#metadata.brokers.all.values()].sort((a, b) => a.nodeId - b.nodeId);
+    return this.#sortedBrokers;
+  }
+
+  broker(nodeId: NodeId): BrokerInfo | undefined {
+    return this.#metadata.brokers.all.get(nodeId);
+  }
+
+  get mqtt(): MqttInfo {
+    return this.#metadata.mqtt.info;
+  }
+
+  get featureLevel(): number {
+    return this.#metadata.featureLevel.level;
+  }
+
+  featureLevelOf(nodeId: NodeId): number | undefined {
+    return nodeId === this.self ? NEWEST_FEATURE_LEVEL : this.#links.get(nodeId)?.featureLevel;
+  }
+
+  isAlive(nodeId: NodeId): boolean {
+    return nodeId === this.self || this.#links.has(nodeId);
+  }
+
+  /** Returns the incarnation of another broker; undefined while that broker is not connected. */
+  linkedIncarnation(nodeId: NodeId): string | undefined {
+    return this.#links.get(nodeId)?.incarnation;
+  }
+
+  /** Returns the time since the link to a broker came up; undefined while the link is down. Infinity for this broker itself. */
+  aliveForMs(nodeId: NodeId): number | undefined {
+    if (nodeId === this.self) return Number.POSITIVE_INFINITY;
+    const link = this.#links.get(nodeId);
+    return link && this.#clock.monotonicMs() - link.sinceMs;
+  }
+
+  topics(): readonly StoredTopic[] {
+    this.#sortedTopics ??= [...this.#metadata.topics.all.values()].filter(({ name }) => !isInternalTopic(name)).sort((a, b) => (a.name < b.name ? -1 : 1));
+    return this.#sortedTopics;
+  }
+
+  topic(name: string): StoredTopic | undefined {
+    return this.#metadata.topics.all.get(name);
+  }
+
+  producerName(producerId: number): string | undefined {
+    return this.#machine.state.sections.producers.named.get(producerId)?.name;
+  }
+
+  isProducerIdReserved(producerId: number): boolean {
+    return this.#machine.state.sections.producers.isReserved(producerId);
+  }
+
+  partition({ topic, partition }: TopicPartition): StoredPartition | undefined {
+    return this.topic(topic)?.assignments[partition];
+  }
+
+  partitionOf(id: ReplicaSetId): { readonly topic: StoredTopic; readonly partition: StoredPartition } | undefined {
+    return this.#metadata.topics.partitionOf(id);
+  }
+
+  /** Returns undefined if the leader is unknown or not connected. */
+  leader(id: ReplicaSetId): PartitionLeader | undefined {
+    const leader = this.#leaders.leader(id);
+    if (leader === undefined || !this.isAlive(leader.nodeId)) return undefined;
+    return { nodeId: leader.nodeId, term: leader.term };
+  }
+
+  /** Returns the time since this broker learned of the leader of a replica set's present term; 0 if no leader is known. */
+  ledForMs(id: ReplicaSetId): number {
+    const leader = this.#leaders.leader(id);
+    return leader === undefined ? 0 : this.#clock.monotonicMs() - leader.sinceMs;
+  }
+
+  /** Returns the replica sets whose last known leader is on a broker, even if that broker is not connected. */
+  ledBy(nodeId: NodeId): ReadonlySet<ReplicaSetId> {
+    return this.#leaders.ledBy(nodeId);
+  }
+
+  /** Returns the replica sets that are led by a connected broker other than the preferred one. */
+  misplaced(): ReadonlySet<ReplicaSetId> {
+    return this.#misplaced;
+  }
+
+  get newestGeneration(): number {
+    return this.#metadata.groups.newestGeneration;
+  }
+
+  group(name: string): GroupInfo | undefined {
+    return this.#metadata.groups.all.get(name);
+  }
+
+  groups(): readonly GroupInfo[] {
+    this.#sortedGroups ??= [...this.#metadata.groups.all.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    return this.#sortedGroups;
+  }
+
+  watchGroups(changed: (names: readonly string[]) => void): () => void {
+    this.#groupWatchers.add(changed);
+    return () => this.#groupWatchers.delete(changed);
+  }
+
+  watch(changed: (change: ViewChange) => void): () => void {
+    this.#watchers.add(changed);
+    return () => this.#watchers.delete(changed);
+  }
+
+  /**
+   * Sets the local replica of the metadata. The view is then not ready until this replica is current. Must be called again when a blank replica has replaced a
+   * damaged one. Idempotent.
+   */
+  attachMetadata(replica: MetadataReplica): void {
+    if (replica === this.#metadataReplica) return;
+    this.#metadataReplica = replica;
+    this.#ready = false;
+  }
+
+  /** Updates the known leader of a replica set after the role, term, leader, `serving` or `failure` of this broker's replica has changed. */
+  onOwnReplica({
+    replicaSetId,
+    role,
+    serving,
+    term,
+    leader,
+    failure,
+  }: Pick<Replica, "replicaSetId" | "role" | "serving" | "term" | "leader" | "failure">): void {
+    const nowMs = this.#clock.monotonicMs();
+    const leads = role === "leader" && failure === undefined;
+    let changed = false;
+    if (!leads) changed = this.#leaders.resign(replicaSetId, this.self, term, nowMs);
+    if (leads && serving) changed = this.#leaders.claim(replicaSetId, this.self, term, nowMs);
+    if (!leads && leader !== null && leader.nodeId !== this.self) changed = this.#leaders.claim(replicaSetId, leader.nodeId, leader.term, nowMs) || changed;
+    // A change in the metadata's replica can make the view ready. Watchers must be called then, even if no leader has changed.
+    if (changed || replicaSetId === METADATA_REPLICA_SET) this.#leadersChanged([replicaSetId]);
+  }
+
+  /** Updates the known leaders after an announcement by another broker. `full` means that `list` contains all leaderships of that broker. */
+  onLeaderships(from: NodeId, list: readonly Leadership[], full: boolean): void {
+    // Deleted replica sets are ignored. Otherwise, their rows could stay in the table forever. Announcements of this broker itself are ignored too, because its
+    // leaderships are known from its replicas.
+    const known = list.filter((line) => !this.#machine.state.isDeleted(line.replicaSetId));
+    const changed = from === this.self ? [] : this.#leaders.announced(from, known, full, this.#clock.monotonicMs());
+    if (changed.length > 0) this.#leadersChanged(changed);
+  }
+
+  onPeerUp(nodeId: NodeId, incarnation: string, featureLevel: number): void {
+    this.#links.set(nodeId, { incarnation, featureLevel, sinceMs: this.#clock.monotonicMs() });
+    this.#leadersChanged(this.#leaders.ledBy(nodeId));
+  }
+
+  onPeerDown(nodeId: NodeId): void {
+    if (this.#links.delete(nodeId)) this.#leadersChanged(this.#leaders.ledBy(nodeId));
+  }
+
+  #metadataChanged(change: MetadataChange): void {
+    const { all, brokers, replicaSets, groups } = change;
+    // Watchers of topics, brokers and leaders are not called when only consumer groups have changed, which happens often.
+    if (groups.length === 0 || all || brokers || replicaSets.length > 0) this.#clusterChanged(change);
+    if (groups.length > 0) this.#groupsChanged(groups);
+  }
+
+  #clusterChanged({ all, replicaSets, topics: changed }: MetadataChange): void {
+    const topics = changed.filter((name) => !isInternalTopic(name));
+    this.#sortedTopics = all ? undefined : this.#sortedWith(topics);
+    this.#sortedBrokers = undefined;
+    const ids = all ? [...this.#leaders.ids()] : replicaSets;
+    for (const id of ids) if (this.#machine.state.isDeleted(id)) this.#leaders.forget(id);
+    this.#leadersChanged(ids);
+    const pending = this.#notifySoon();
+    pending.all ||= all;
+    for (const name of topics) pending.topics.add(name);
+  }
+
+  /** Returns the sorted list with the named topics inserted, replaced or removed. Returns undefined if all topics must be sorted again. */
+  #sortedWith(names: readonly string[]): readonly StoredTopic[] | undefined {
+    if (this.#sortedTopics === undefined || names.length === 0) return this.#sortedTopics;
+    if (names.length > INSERTED_MAX) return undefined;
+    const sorted = [...this.#sortedTopics];
+    for (const name of names) {
+      const at = placeOf(sorted, name);
+      const topic = this.topic(name);
+      sorted.splice(at, sorted[at]?.name === name ? 1 : 0, ...(topic === undefined ? [] : [topic]));
+    }
+    return sorted;
+  }
+
+  #groupsChanged(names: readonly string[]): void {
+    this.#sortedGroups = undefined;
+    for (const changed of [...this.#groupWatchers]) changed(names);
+  }
+
+  #leadersChanged(ids: Iterable<ReplicaSetId>): void {
+    const pending = this.#notifySoon();
+    for (const id of ids) {
+      pending.leaders.add(id);
+      const preferred = this.#metadata.topics.partitionOf(id)?.partition.replicas[0]?.nodeId;
+      const leader = this.leader(id)?.nodeId;
+      if (preferred !== undefined && leader !== undefined && leader !== preferred) this.#misplaced.add(id);
+      else this.#misplaced.delete(id);
+    }
+    this.#version += 1;
+  }
+
+  /**
+   * Schedules a call of the watchers for the end of this turn of the event loop, if none is scheduled. Returns the change that is passed to them. Callers add
+   * to this change.
+   */
+  #notifySoon(): PendingChange {
+    if (this.#pending !== undefined) return this.#pending;
+    const pending: PendingChange = { all: false, topics: new Set<string>(), leaders: new Set<ReplicaSetId>() };
+    this.#pending = pending;
+    this.#clock.soon(() => {
+      this.#pending = undefined;
+      for (const changed of [...this.#watchers]) changed(pending);
+    });
+    return pending;
+  }
+}

@@ -1,0 +1,89 @@
+import type { AccessRule, Quota } from "../../../base/access/access.js";
+import {
+  type AccessChange,
+  type ChangeRules,
+  type CreateToken,
+  type DeleteToken,
+  type DeleteUser,
+  describeUser,
+  type SetQuota,
+  type SetUser,
+  type StoredUser,
+} from "../access-info.js";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
+import { QuotaTable } from "./quota-table.js";
+import { RuleTable } from "./rule-table.js";
+import { userAfter, withoutToken, withToken } from "./user-changes.js";
+import { UserTable } from "./user-table.js";
+
+interface SavedAccess {
+  readonly access?: { readonly version: number; readonly users: StoredUser[]; readonly rules: AccessRule[]; readonly quotas: Quota[] };
+}
+
+/** Removes the access keys from a snapshot of the metadata, so that nothing in it can be used to log in. */
+export function withoutAccessKeys(snapshot: string): string {
+  const saved: SavedAccess = JSON.parse(snapshot);
+  if (saved.access === undefined) return snapshot;
+  const users = saved.access.users.map((user) => ({ ...user, tokens: user.tokens.filter(({ secret }) => secret === undefined) }));
+  return JSON.stringify({ ...saved, access: { ...saved.access, users } });
+}
+
+/** The commands exist from feature level 5 on, where every command has a time. */
+type Dated = Pick<ApplyContext, "acceptedTimeMs">;
+
+/** Users with their credentials, access rules and quotas. The cost of a command depends only on the users and principals that it names. */
+export class Access implements MetadataSection {
+  readonly users = new UserTable();
+  readonly rules = new RuleTable();
+  readonly quotas = new QuotaTable();
+  #version = 0;
+
+  readonly commands = {
+    "set-user": (command: SetUser, { acceptedTimeMs: nowMs = 0 }: Dated): Applied<AccessChange> =>
+      this.#store(userAfter(command, this.users.all.get(command.user), { nextId: this.#version + 1, nowMs })),
+    "delete-user": ({ user }: DeleteUser): Applied<AccessChange> => {
+      this.users.delete(this.users.find(user));
+      this.rules.deleteAllOf(`user:${user}`);
+      this.quotas.deleteAllOf(user);
+      return this.#changed({});
+    },
+    "create-token": (command: CreateToken, { acceptedTimeMs: nowMs = 0 }: Dated): Applied<AccessChange> =>
+      this.#store(withToken(this.users.find(command.user), command, nowMs)),
+    "delete-token": ({ user, id }: DeleteToken): Applied<AccessChange> => this.#store(withoutToken(this.users.find(user), id)),
+    "change-rules": (command: ChangeRules): Applied<AccessChange> => this.#changed(this.rules.change(command)),
+    "set-quota": ({ quota, ifPresent }: SetQuota): Applied<AccessChange> => {
+      const present = this.quotas.get(quota);
+      this.quotas.set(present !== undefined && ifPresent !== undefined ? { ...present, ...ifPresent } : quota);
+      return this.#changed({});
+    },
+  };
+
+  /** The number of applied commands. It also provides the ids of users and passwords. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** Leaves the field out until the first command, so that snapshots stay the same below feature level 5. */
+  save(): SavedAccess {
+    if (this.#version === 0) return {};
+    return { access: { version: this.#version, users: [...this.users.all.values()], rules: this.rules.all(), quotas: this.quotas.all() } };
+  }
+
+  restore({ access }: SavedAccess): void {
+    if (access === undefined) return;
+    this.#version = access.version;
+    for (const user of access.users) this.users.restore(user);
+    this.rules.change({ add: access.rules, remove: [] });
+    for (const quota of access.quotas) this.quotas.set(quota);
+  }
+
+  #store(user: StoredUser): Applied<AccessChange> {
+    this.users.set(user);
+    return this.#changed({ user: describeUser(user) });
+  }
+
+  #changed(result: Omit<AccessChange, "version">): Applied<AccessChange> {
+    this.#version += 1;
+    return { result: { ...result, version: this.#version }, change: NO_CHANGE };
+  }
+}

@@ -1,0 +1,56 @@
+import type { ReplicaSetId } from "../../../base/ids.js";
+import type { AmqpChange } from "../../../protocols/amqp/state/amqp-info.js";
+import type { MetadataSections } from "./metadata-sections.js";
+
+/**
+ * The changes that a command or a snapshot has made to the metadata. With this information, watchers need not examine the whole metadata after each command.
+ */
+export interface MetadataChange {
+  /**
+   * Whether a snapshot has replaced the whole state. If so, `replicaSets` and `topics` are empty, and `groups` names all groups of the former and the new
+   * state.
+   */
+  readonly all: boolean;
+  readonly brokers: boolean;
+  readonly replicaSets: readonly ReplicaSetId[];
+  /** Names of topics that were created, changed or deleted. */
+  readonly topics: readonly string[];
+  /** Names of consumer groups that were created, changed or deleted. */
+  readonly groups: readonly string[];
+  /** Absent means none. */
+  readonly amqp?: readonly AmqpChange[];
+}
+
+export const NO_CHANGE: MetadataChange = { all: false, brokers: false, replicaSets: [], topics: [], groups: [] };
+
+/** The outcome of a command that was not refused. */
+export interface Applied<Result = unknown> {
+  /** The value that `MetadataLeader.propose` returns. */
+  readonly result: Result;
+  readonly change: MetadataChange;
+}
+
+export interface ApplyContext {
+  readonly sections: MetadataSections;
+  /**
+   * The time at which the leader appended the command, in milliseconds since 1970 by cluster time. Undefined if the command was appended at feature level 1. A
+   * time in the command itself is then used instead.
+   */
+  readonly acceptedTimeMs: number | undefined;
+  /** The log index of the command. */
+  readonly index: number;
+}
+
+/**
+ * One kind of cluster metadata, such as topics: its commands, its state and its fields in a snapshot. `metadata-sections.ts` lists all sections.
+ *
+ * The same commands in the same order must give the same state on every broker. A section therefore uses no clock and no random numbers.
+ */
+export interface MetadataSection {
+  /** The handlers of the section's commands, by kind. A handler applies the command, or throws a `QuireError` and leaves all sections unchanged. */
+  readonly commands: Readonly<Record<string, (command: never, context: ApplyContext) => Applied>>;
+  /** Returns the section's fields of a snapshot. At feature level 1, these are the fields of release 0.1.0, in the same order. */
+  save(): object;
+  /** Restores the state from the section's fields of a snapshot. Called at most once, on a new section. */
+  restore(snapshot: never): void;
+}

@@ -1,0 +1,113 @@
+import { QuireError } from "../../../base/errors.js";
+import { OLDEST_FEATURE_LEVEL } from "../../../base/feature-level.js";
+import { METADATA_REPLICA_SET, type ReplicaId, type ReplicaSetId } from "../../../base/ids.js";
+import { majority } from "../../../base/topics/quorum-settings.js";
+import type { Configuration, Member } from "../../replica/replica-ports.js";
+import type { FoundingRecord } from "../formation/cluster-membership.js";
+import { unknownCommand } from "./metadata-command.js";
+import type { Applied, MetadataSection } from "./metadata-section.js";
+import { createSections, type MetadataCommand, type MetadataSections } from "./metadata-sections.js";
+import { everyReplica, quorumsOf } from "./partition-move.js";
+
+/** The version of snapshots at feature level 1. Release 0.1.0 can read only this version. */
+const VERSION_AT_LEVEL_1 = 1;
+const VERSION = 2;
+
+/** The configuration that a replica set should have according to the cluster metadata. Its `basis`, if any, is a minimum. */
+export type TargetConfiguration = Omit<Configuration, "incoming">;
+
+/**
+ * The state of the cluster metadata, with a section for each kind of metadata. The same founding record and the same commands give the same state on every
+ * broker.
+ */
+export class MetadataState {
+  readonly founding: FoundingRecord;
+  #sections: MetadataSections;
+
+  constructor(founding: FoundingRecord) {
+    this.founding = founding;
+    this.#sections = createSections(founding);
+  }
+
+  /** The present sections. The next `restore` replaces them, so callers must not keep them. */
+  get sections(): MetadataSections {
+    return this.#sections;
+  }
+
+  /**
+   * @param acceptedTimeMs see `ApplyContext`
+   * @param index the log index of the command
+   * @throws QuireError if the command is refused; UNSUPPORTED for a command of a newer release. The state is then unchanged
+   */
+  apply(command: MetadataCommand, acceptedTimeMs?: number, index = 0): Applied {
+    const sections = this.#sections;
+    for (const { commands } of Object.values<MetadataSection>(sections)) {
+      const apply = Object.hasOwn(commands, command.kind) ? commands[command.kind] : undefined;
+      // The cast is safe, because each handler is registered under the kind of its command.
+      if (apply !== undefined) return apply(command as never, { sections, acceptedTimeMs, index });
+    }
+    throw unknownCommand(command.kind);
+  }
+
+  snapshot(): Buffer {
+    const version = this.#sections.featureLevel.level === OLDEST_FEATURE_LEVEL ? VERSION_AT_LEVEL_1 : VERSION;
+    const saved = Object.values<MetadataSection>(this.#sections).map((section) => section.save());
+    return Buffer.from(JSON.stringify(Object.assign({ version, clusterId: this.founding.clusterId }, ...saved)));
+  }
+
+  /** @throws QuireError UNSUPPORTED for a snapshot of a newer release, CLUSTER_MISMATCH for a snapshot of another cluster. The state is then unchanged */
+  restore(bytes: Buffer): void {
+    const snapshot = JSON.parse(bytes.toString());
+    const { version, clusterId } = snapshot;
+    if (version !== VERSION && version !== VERSION_AT_LEVEL_1) {
+      throw new QuireError("UNSUPPORTED", `the snapshot of the cluster metadata has version ${version}; this broker knows ${VERSION}: upgrade this broker`);
+    }
+    if (clusterId !== this.founding.clusterId)
+      throw new QuireError("CLUSTER_MISMATCH", `the snapshot of the metadata is of cluster ${clusterId}, not of ${this.founding.clusterId}`);
+    const sections = createSections(this.founding);
+    for (const section of Object.values(sections)) section.restore(snapshot);
+    this.#sections = sections;
+  }
+
+  /** Whether the replica set was deleted. Returns false for an unknown set that newer metadata may have created. */
+  isDeleted(id: ReplicaSetId): boolean {
+    return id !== METADATA_REPLICA_SET && this.#sections.replicaIds.wasAssigned(id) && !this.#sections.topics.hasPartition(id);
+  }
+
+  /**
+   * Whether a replica of a partition has moved away, or its move was cancelled. It then counts for nothing, and never will again. Returns false for a replica
+   * that newer metadata may have created.
+   */
+  isMovedAway(id: ReplicaSetId, replicaId: ReplicaId): boolean {
+    const partition = this.#sections.topics.partitionOf(id)?.partition;
+    if (partition === undefined || !this.#sections.replicaIds.wasReplicaAssigned(replicaId)) return false;
+    return !everyReplica(partition).some((replica) => replica.replicaId === replicaId);
+  }
+
+  /** Returns undefined if the metadata does not contain the replica set. */
+  targetOf(id: ReplicaSetId): TargetConfiguration | undefined {
+    if (id === METADATA_REPLICA_SET) return this.#metadataTarget();
+    const found = this.#sections.topics.partitionOf(id);
+    if (found === undefined) return undefined;
+    const { replicas, move } = found.partition;
+    const { writeQuorum: w, readQuorum: r } = quorumsOf(found.topic, found.partition);
+    // A leaving replica that the target names again may have left the configuration. It must catch up before the move can switch back to it.
+    const learners = move === undefined ? [] : [...move.joining, ...move.leaving.filter(({ nodeId }) => move.target.includes(nodeId))];
+    return { voters: replicas, w, r, learners, ...(move?.switchedAt !== undefined && { basis: move.switchedAt }) };
+  }
+
+  /**
+   * Returns the target configuration of the metadata's own replica set. The chosen brokers are voters, even after their disks were replaced. All other brokers
+   * are learners.
+   */
+  #metadataTarget(): TargetConfiguration {
+    const voters: Member[] = [];
+    const learners: Member[] = [];
+    const { brokers } = this.#sections;
+    for (const { nodeId, metadataReplicaId } of brokers.all.values()) {
+      (brokers.voters.includes(nodeId) ? voters : learners).push({ replicaId: metadataReplicaId, nodeId });
+    }
+    const quorum = majority(voters.length);
+    return { voters, w: quorum, r: quorum, learners };
+  }
+}

@@ -1,0 +1,50 @@
+import type { AccessRule } from "../../../base/access/access.js";
+import { accessLimits } from "../../../base/limits.js";
+import type { ChangeRules } from "../access-info.js";
+import { checkAccessLimit } from "./access-limit.js";
+
+const NO_RULES: readonly AccessRule[] = [];
+
+/** Identifies a rule. No field can contain the separator, which sorts before every other character. */
+export const ruleKey = ({ principal, resource, name, operation, deny }: AccessRule): string =>
+  `${principal}\n${resource}\n${name}\n${operation}\n${deny ? "deny" : "allow"}`;
+
+/** The access rules, by principal. A change replaces only the arrays of the principals whose rules change. */
+export class RuleTable {
+  readonly #byPrincipal = new Map<string, readonly AccessRule[]>();
+  #count = 0;
+
+  of(principal: string): readonly AccessRule[] {
+    return this.#byPrincipal.get(principal) ?? NO_RULES;
+  }
+
+  all(): AccessRule[] {
+    return [...this.#byPrincipal.values()].flat();
+  }
+
+  /** @throws QuireError QUOTA_EXCEEDED; no rule has then changed */
+  change({ add, remove }: Pick<ChangeRules, "add" | "remove">): { added: number; removed: number } {
+    const drafts = new Map<string, Map<string, AccessRule>>();
+    const draftOf = ({ principal }: AccessRule): Map<string, AccessRule> => {
+      const draft = drafts.get(principal) ?? new Map(this.of(principal).map((rule) => [ruleKey(rule), rule]));
+      drafts.set(principal, draft);
+      return draft;
+    };
+    const removed = remove.filter((rule) => draftOf(rule).delete(ruleKey(rule)));
+    const added = add.filter((rule) => !draftOf(rule).has(ruleKey(rule)) && draftOf(rule).set(ruleKey(rule), rule));
+    const count = this.#count + added.length - removed.length;
+    checkAccessLimit("the cluster", "access rules", { count, limit: accessLimits.rules });
+    this.#count = count;
+    for (const principal of new Set([...removed, ...added].map((rule) => rule.principal))) {
+      const rules = [...(drafts.get(principal)?.values() ?? [])];
+      if (rules.length === 0) this.#byPrincipal.delete(principal);
+      else this.#byPrincipal.set(principal, rules);
+    }
+    return { added: added.length, removed: removed.length };
+  }
+
+  deleteAllOf(principal: string): void {
+    this.#count -= this.of(principal).length;
+    this.#byPrincipal.delete(principal);
+  }
+}

@@ -1,0 +1,280 @@
+import { assert } from "../../../base/assert.js";
+import { QuireError } from "../../../base/errors.js";
+import { ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
+import { limits } from "../../../base/limits.js";
+import { topicNotFound } from "../../../base/refusals.js";
+import { kafkaConfigsAfter } from "../../../base/topics/kafka-configs.js";
+import { checkQuorum } from "../../../base/topics/quorum-settings.js";
+import type { TopicInfo, TopicSettings, TopicSpec } from "../view.js";
+import { type Applied, type ApplyContext, type MetadataChange, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
+import type { MetadataSections } from "./metadata-sections.js";
+import { everyReplica, quorumsOf, resized, type StoredMove } from "./partition-move.js";
+import { createPartitions, type PartitionRow, partitionOf, replaceReplica, rowOf, type StoredPartition } from "./partitions.js";
+import type { ReplicaIds } from "./replica-ids.js";
+import type { StagedSeeds } from "./store-section.js";
+
+export interface StoredTopic extends TopicInfo {
+  readonly assignments: readonly StoredPartition[];
+}
+
+export interface CreateTopic {
+  readonly kind: "create-topic";
+  readonly topicId: string;
+  /** The creation time of the topic at feature level 1. At higher levels, the time at which the controller appended the command is used instead. */
+  readonly createdMs: number;
+  readonly spec: TopicSpec;
+  /** The brokers of each partition's replicas, starting with the preferred leader. */
+  readonly placements: readonly (readonly NodeId[])[];
+  /** Present for a topic that begins from the object store. From feature level 9 on. */
+  readonly attached?: { readonly seeds: StagedSeeds; readonly fields: Pick<TopicInfo, "createdMs" | "version" | "isReadOnly"> };
+}
+
+interface UpdateTopic {
+  readonly kind: "update-topic";
+  readonly name: string;
+  /** The command is refused if the topic `name` has another id when the command is applied. */
+  readonly topicId: string;
+  /** The number of partitions that the topic had when `added` was chosen. If the number has changed, a command that adds partitions is refused. */
+  readonly partitionsBefore: number;
+  /** See `TopicChange.ifVersion`. */
+  readonly ifVersion?: number;
+  /** The brokers of each new partition's replicas, starting with the preferred leader. */
+  readonly added: readonly (readonly NodeId[])[];
+  /** Another number of replicas, and the brokers to which each existing partition moves. From feature level 6 on. */
+  readonly resize?: { readonly replicas: number; readonly targets: readonly (readonly NodeId[])[] };
+  readonly writeQuorum?: number;
+  readonly readQuorum?: number;
+  readonly settings?: Partial<TopicSettings>;
+}
+
+interface DeleteTopic {
+  readonly kind: "delete-topic";
+  readonly name: string;
+  /** The command is refused if the topic `name` has another id. From feature level 7 on. */
+  readonly topicId?: string;
+  /** The command is refused unless the topic is read-only. From feature level 9 on. */
+  readonly ifReadOnly?: true;
+}
+
+interface TopicRow extends Omit<StoredTopic, "assignments" | "partitions"> {
+  readonly rows: readonly PartitionRow[];
+  /** The moves by the number of their partition. Absent if there are none. */
+  readonly moves?: Readonly<Record<number, StoredMove>>;
+}
+
+export class Topics implements MetadataSection {
+  readonly #topics = new Map<string, StoredTopic>();
+  readonly #places = new Map<ReplicaSetId, { readonly topic: string; readonly partition: number }>();
+  readonly #moving = new Set<ReplicaSetId>();
+
+  readonly commands = {
+    "create-topic": (command: CreateTopic, context: ApplyContext): Applied<StoredTopic> => this.#create(command, context),
+    "update-topic": (command: UpdateTopic, context: ApplyContext): Applied<StoredTopic> => this.#update(command, context),
+    "delete-topic": (command: DeleteTopic, { sections }: ApplyContext): Applied<undefined> => this.#delete(command, sections),
+  };
+
+  get all(): ReadonlyMap<string, StoredTopic> {
+    return this.#topics;
+  }
+
+  /** The replica sets of the partitions that have a move. */
+  get moving(): ReadonlySet<ReplicaSetId> {
+    return this.#moving;
+  }
+
+  hasPartition(id: ReplicaSetId): boolean {
+    return this.#places.has(id);
+  }
+
+  partitionOf(id: ReplicaSetId): { readonly topic: StoredTopic; readonly partition: StoredPartition } | undefined {
+    const place = this.#places.get(id);
+    const topic = place && this.#topics.get(place.topic);
+    const partition = place && topic?.assignments[place.partition];
+    return topic && partition && { topic, partition };
+  }
+
+  /** @throws QuireError if the topic cannot be created now */
+  checkCreate(spec: TopicSpec, placements: readonly (readonly NodeId[])[], sections: MetadataSections): void {
+    const existing = this.#topics.get(spec.name);
+    if (existing !== undefined) throw topicExists(existing, spec);
+    checkQuorum({ n: spec.replicas, w: spec.writeQuorum, r: spec.readQuorum });
+    checkPlacements(spec.replicas, placements, sections);
+    this.#checkPartitions(0, placements.length);
+  }
+
+  /** Gives new ids to all partition replicas of a broker that has a new disk. */
+  replaceReplicas(nodeId: NodeId, ids: ReplicaIds): MetadataChange {
+    const partitions = [...this.#topics.values()].flatMap(({ assignments }) => assignments);
+    const onBroker = partitions.filter((partition) => everyReplica(partition).some((replica) => replica.nodeId === nodeId));
+    return this.replacePartitions(onBroker.map((partition) => replaceReplica(partition, nodeId, ids)));
+  }
+
+  /** Stores new states of existing partitions. */
+  replacePartitions(changed: readonly StoredPartition[]): MetadataChange {
+    const lists = new Map<string, StoredPartition[]>();
+    for (const partition of changed) {
+      const place = this.#places.get(partition.replicaSetId);
+      assert(place !== undefined, "a replaced partition exists");
+      const assignments = lists.get(place.topic) ?? [...this.#get(place.topic).assignments];
+      assignments[place.partition] = partition;
+      lists.set(place.topic, assignments);
+      this.#noteMove(partition);
+    }
+    for (const [name, assignments] of lists) {
+      const topic = this.#get(name);
+      this.#topics.set(name, { ...topic, assignments, version: topic.version + 1 });
+    }
+    return { ...NO_CHANGE, replicaSets: changed.map(({ replicaSetId }) => replicaSetId), topics: [...lists.keys()] };
+  }
+
+  save(): { readonly topics: readonly TopicRow[] } {
+    return { topics: [...this.#topics.values()].map(topicRowOf) };
+  }
+
+  restore({ topics }: ReturnType<Topics["save"]>): void {
+    for (const { rows, moves, ...topic } of topics) {
+      const assignments = rows.map((row, partition) => ({ ...partitionOf(row, partition, topic), ...(moves?.[partition] && { move: moves[partition] }) }));
+      this.#set({ ...topic, partitions: assignments.length, assignments });
+    }
+  }
+
+  #create({ spec, topicId, createdMs, placements, attached }: CreateTopic, { sections, acceptedTimeMs = createdMs }: ApplyContext): Applied<StoredTopic> {
+    this.checkCreate(spec, placements, sections);
+    if (attached !== undefined) this.#checkAttach(topicId, attached.seeds, sections);
+    const assignments = createPartitions({ first: 0, placements, quorums: spec }, sections.replicaIds);
+    const topic: StoredTopic = { ...spec, topicId, createdMs: acceptedTimeMs, version: 1, partitions: assignments.length, assignments, ...attached?.fields };
+    this.#set(topic);
+    sections.mqtt.topicCreated(topic);
+    if (attached !== undefined) sections.store.topicAttached(topic);
+    return { result: topic, change: changeOf(topic) };
+  }
+
+  #update(command: UpdateTopic, { sections, index }: ApplyContext): Applied<StoredTopic> {
+    const topic = this.#get(command.name);
+    const { replicas = topic.replicas, targets = [] } = command.resize ?? {};
+    const isOutdated = command.ifVersion !== undefined && command.ifVersion !== topic.version;
+    if (isOutdated || topic.topicId !== command.topicId || (command.added.length + targets.length > 0 && topic.partitions !== command.partitionsBefore)) {
+      throw new QuireError("CONFLICT", `topic ${command.name} was changed at the same time; read its current state, then try again`, { retryAfterMs: 100 });
+    }
+    const quorums = { writeQuorum: command.writeQuorum ?? topic.writeQuorum, readQuorum: command.readQuorum ?? topic.readQuorum };
+    checkQuorum({ n: replicas, w: quorums.writeQuorum, r: quorums.readQuorum });
+    checkPlacements(replicas, [...targets, ...command.added], sections);
+    this.#checkPartitions(topic.partitions, command.added.length);
+    const kafkaConfigs = command.settings?.kafkaConfigs && kafkaConfigsAfter(topic.settings.kafkaConfigs, command.settings.kafkaConfigs);
+    const added = createPartitions({ first: topic.partitions, placements: command.added, quorums }, sections.replicaIds);
+    const existing = topic.assignments.map((partition) => {
+      const target = targets[partition.partition];
+      return target === undefined ? partition : resized(partition, target, quorumsOf(topic, partition), index);
+    });
+    const assignments = [...existing, ...added];
+    const settings = { ...topic.settings, ...command.settings, ...(kafkaConfigs && { kafkaConfigs }) };
+    const grown = added.length > 0 && sections.featureLevel.level >= ROCKETMQ_LEVEL && { originalPartitions: topic.originalPartitions ?? topic.partitions };
+    const updated: StoredTopic = {
+      ...topic,
+      ...grown,
+      replicas,
+      ...quorums,
+      settings,
+      assignments,
+      partitions: assignments.length,
+      version: topic.version + 1,
+    };
+    this.#set(updated);
+    return { result: updated, change: changeOf(updated) };
+  }
+
+  /** Deletes a topic. Its name can be used again immediately. Its ids are never used again, so replicas that have not been removed from disk yet do no harm. */
+  #delete({ name, topicId, ifReadOnly }: DeleteTopic, { groups, queues, amqp, mqtt, store }: MetadataSections): Applied<undefined> {
+    const topic = this.#get(name);
+    if (topicId !== undefined && topicId !== topic.topicId) throw topicNotFound(name);
+    if (ifReadOnly && !topic.isReadOnly) throw topicExists(topic, topic);
+    mqtt.releaseTopic(name);
+    this.#topics.delete(name);
+    const change = changeOf(topic);
+    for (const id of change.replicaSets) {
+      this.#places.delete(id);
+      this.#moving.delete(id);
+    }
+    queues.topicDeleted(name);
+    store.topicDeleted(topic);
+    return { result: undefined, change: { ...change, ...amqp.topicDeleted(name), groups: groups.releaseDeleted(change.replicaSets) } };
+  }
+
+  /** Two topics with one id would write into one folder. */
+  #checkAttach(topicId: string, seeds: StagedSeeds, { store }: MetadataSections): void {
+    for (const topic of this.#topics.values()) if (topic.topicId === topicId) throw topicExists(topic, topic);
+    store.checkStaged(seeds);
+  }
+
+  #checkPartitions(before: number, added: number): void {
+    if (before + added > limits.partitionsPerTopic || (before === 0 && added === 0)) {
+      throw new QuireError("INVALID_FIELD", `${before + added} partitions; a topic has 1 to ${limits.partitionsPerTopic}`, {
+        fields: [{ field: "partitions", description: `1 to ${limits.partitionsPerTopic}` }],
+      });
+    }
+    if (this.#places.size + added > limits.partitionsPerCluster) {
+      throw new QuireError(
+        "QUOTA_EXCEEDED",
+        `${this.#places.size} partitions and ${added} more; the limit of a cluster is ${limits.partitionsPerCluster}: delete topics that are not needed`,
+      );
+    }
+  }
+
+  #get(name: string): StoredTopic {
+    const topic = this.#topics.get(name);
+    if (topic === undefined) throw topicNotFound(name);
+    return topic;
+  }
+
+  #set(topic: StoredTopic): void {
+    this.#topics.set(topic.name, topic);
+    for (const partition of topic.assignments) {
+      this.#places.set(partition.replicaSetId, { topic: topic.name, partition: partition.partition });
+      this.#noteMove(partition);
+    }
+  }
+
+  #noteMove({ replicaSetId, move }: StoredPartition): void {
+    if (move === undefined) this.#moving.delete(replicaSetId);
+    else this.#moving.add(replicaSetId);
+  }
+}
+
+export function topicRowOf({ assignments, partitions: _, ...topic }: StoredTopic): TopicRow {
+  const moves = assignments.flatMap(({ partition, move }) => (move === undefined ? [] : [[partition, move] as const]));
+  return { ...topic, rows: assignments.map((partition) => rowOf(partition, topic)), ...(moves.length > 0 && { moves: Object.fromEntries(moves) }) };
+}
+
+const changeOf = ({ name, assignments }: StoredTopic): MetadataChange => ({
+  ...NO_CHANGE,
+  topics: [name],
+  replicaSets: assignments.map((partition) => partition.replicaSetId),
+});
+
+/** @throws QuireError CONFLICT unless each placement names `replicas` different brokers of the cluster */
+export function checkPlacements(replicas: number, placements: readonly (readonly NodeId[])[], { brokers }: MetadataSections): void {
+  for (const nodes of placements) {
+    const areKnown = nodes.every((nodeId) => brokers.all.has(nodeId));
+    if (areKnown && nodes.length === replicas && new Set(nodes).size === replicas) continue;
+    throw new QuireError("CONFLICT", `the placement ${nodes.join(", ")} does not name ${replicas} different brokers of this cluster; try again`, {
+      retryAfterMs: 100,
+    });
+  }
+}
+
+function topicExists(existing: StoredTopic, requested: TopicSpec): QuireError {
+  const { name, topicId, partitions, replicas, writeQuorum, readQuorum } = existing;
+  const isAsRequested =
+    partitions === requested.partitions &&
+    replicas === requested.replicas &&
+    writeQuorum === requested.writeQuorum &&
+    readQuorum === requested.readQuorum &&
+    Object.entries(requested.settings).every(([key, value]) => key === "kafkaConfigs" || existing.settings[key as keyof TopicSettings] === value);
+  const how = `${partitions} ${partitions === 1 ? "partition" : "partitions"}, N=${replicas} W=${writeQuorum} R=${readQuorum}`;
+  return new QuireError(
+    "TOPIC_ALREADY_EXISTS",
+    `topic ${name} already exists, with ${how}${isAsRequested ? ", as requested" : ""}; update it, or choose another name`,
+    { details: { topic: name, topicId, partitions, replicas, writeQuorum, readQuorum, asRequested: isAsRequested ? "true" : "false" } },
+  );
+}

@@ -1,0 +1,148 @@
+import type { NodeId } from "../../../base/ids.js";
+import { allTopics } from "../all-topics.js";
+import { countMachines, machineOf } from "../failure-domains.js";
+import { isLost } from "../lost-broker.js";
+import { lackOfBrokers } from "../metadata/check-leaving.js";
+import { everyReplica, finalBrokers } from "../metadata/partition-move.js";
+import type { MoveRequest } from "../move-info.js";
+import type { BrokerInfo, TopicPartition } from "../view.js";
+import { BrokerChooser, type ChooserView, racksOf } from "./choose-brokers.js";
+import { hasStalledMove } from "./stalled-move.js";
+
+export interface Sizes {
+  /** `roomBytes` is the amount that moves may add to a disk within its limit. */
+  readonly brokers: readonly { readonly nodeId: NodeId; readonly roomBytes: number }[];
+  readonly partitions: readonly (TopicPartition & { readonly bytes: number })[];
+}
+
+export interface Evacuation {
+  readonly moves: readonly MoveRequest[];
+  /** The number of partitions for which no other broker is connected and has room. */
+  readonly stranded: number;
+}
+
+/** Plans moves for the partitions that would otherwise keep a replica on a leaving broker. A disk that is missing in `sizes` has no limit. */
+export function planEvacuation(view: ChooserView, hasRoom: (broker: NodeId) => boolean, sizes?: Sizes): Evacuation {
+  const room = new Map(sizes?.brokers.map(({ nodeId, roomBytes }) => [nodeId, roomBytes]));
+  const roomOf = (nodeId: NodeId): number => room.get(nodeId) ?? Number.POSITIVE_INFINITY;
+  const partitionBytes = new Map(sizes?.partitions.map(({ topic, partition, bytes }) => [`${topic}/${partition}`, bytes]));
+  const leaving = new Set(view.brokers().flatMap(({ nodeId, state }) => (state === "leaving" ? nodeId : [])));
+  const moves: MoveRequest[] = [];
+  let stranded = 0;
+  let chooser: BrokerChooser | undefined;
+  for (const topic of leaving.size === 0 ? [] : allTopics(view)) {
+    for (const partition of topic.assignments) {
+      const before = finalBrokers(partition);
+      if (!before.some((nodeId) => leaving.has(nodeId))) continue;
+      chooser ??= new BrokerChooser(view, hasRoom);
+      const present = partition.replicas.map(({ nodeId }) => nodeId);
+      const bytes = partitionBytes.get(`${topic.name}/${partition.partition}`) ?? 0;
+      const target = chooser.choose(topic, before, topic.replicas, present, (nodeId) => bytes <= roomOf(nodeId));
+      for (const nodeId of target ?? []) if (!before.includes(nodeId) && !present.includes(nodeId)) room.set(nodeId, roomOf(nodeId) - bytes);
+      if (target === undefined) stranded += 1;
+      else moves.push({ topic: topic.name, partition: partition.partition, target });
+    }
+  }
+  return { moves, stranded };
+}
+
+/** Returns why a replica of a leaving broker gets no move, with the remedy. */
+export function evacuationObstacle(view: ChooserView, hasRoom: (broker: NodeId) => boolean, leaving: NodeId): string | undefined {
+  if (view.broker(leaving)?.state !== "leaving") return undefined;
+  const staying = view.brokers().filter(({ state }) => state !== "leaving").length;
+  const chooser = new BrokerChooser(view, hasRoom);
+  for (const topic of allTopics(view)) {
+    for (const partition of topic.assignments) {
+      const before = finalBrokers(partition);
+      if (!before.includes(leaving) || chooser.choose(topic, before, topic.replicas) !== undefined) continue;
+      // A topic that was placed just before the removal was stored, and created just after it, has escaped the checks of both.
+      const lack = lackOfBrokers(staying, [topic]);
+      const awaited = chooser.awaited(before);
+      if (lack !== undefined || awaited === undefined) return lack?.why;
+      const state = view.isAlive(awaited) ? "whose disk is full; free space there" : "which is not connected; start it";
+      return `${topic.name}/${partition.partition} needs broker ${awaited}, ${state}, or remove or replace it too`;
+    }
+  }
+  return undefined;
+}
+
+/** Plans the moves off a leaving broker again that were chosen before it got its successor: those that leave the successor out, or wait for a broker that is down or full. */
+export function planSuccession(view: ChooserView, hasRoom: (broker: NodeId) => boolean, leaving: NodeId): MoveRequest[] {
+  const successor = view.broker(leaving)?.successor;
+  if (successor === undefined) return [];
+  const chooser = new BrokerChooser(view, hasRoom);
+  return allTopics(view).flatMap((topic) =>
+    topic.assignments.flatMap((info) => {
+      const { partition, replicas, move } = info;
+      const present = replicas.map(({ nodeId }) => nodeId);
+      if (move === undefined || !present.includes(leaving)) return [];
+      const isStalled = hasStalledMove(info, (nodeId) => view.isAlive(nodeId) && hasRoom(nodeId));
+      if (!isStalled && move.target.includes(successor)) return [];
+      const target = chooser.choose(topic, present, topic.replicas);
+      return target !== undefined && (isStalled || target.includes(successor)) ? { topic: topic.name, partition, target } : [];
+    }),
+  );
+}
+
+/** Gives the moves off a broker targets that keep its replicas, as if it were active already. They still empty other leaving brokers. */
+export function planResumption(view: ChooserView, hasRoom: (broker: NodeId) => boolean, resumed: NodeId): MoveRequest[] {
+  const brokers = view.brokers().map((broker): BrokerInfo => {
+    const { state: _state, successor: _successor, ...active } = broker;
+    return broker.nodeId === resumed ? active : broker;
+  });
+  const assumed = withBrokers(view, brokers);
+  const chooser = new BrokerChooser(assumed, hasRoom);
+  return allTopics(view).flatMap((topic) =>
+    topic.assignments.flatMap((info) => {
+      const present = info.replicas.map(({ nodeId }) => nodeId);
+      if (!present.includes(resumed) || finalBrokers(info).includes(resumed)) return [];
+      const emptiesOther = present.some((nodeId) => assumed.broker(nodeId)?.state === "leaving");
+      // A change of the number of replicas continues as it was planned.
+      if (!emptiesOther && present.length !== topic.replicas) return [];
+      const withCopies = everyReplica(info).map(({ nodeId }) => nodeId);
+      const target = chooser.choose(topic, present, topic.replicas, withCopies);
+      return target === undefined ? [] : { topic: topic.name, partition: info.partition, target };
+    }),
+  );
+}
+
+/**
+ * Counts the partitions that a removal would leave on fewer machines, and those in fewer racks. Brokers that are down or full count as usable, because the
+ * removal waits for them. The partitions of other leaving brokers of the same machine count too, because they may have waited for this broker.
+ */
+export function countDomainLosses(
+  view: ChooserView,
+  { nodeId, successor }: { readonly nodeId: NodeId; readonly successor: NodeId | undefined },
+): { readonly machines: number; readonly racks: number } {
+  const losses = { machines: 0, racks: 0 };
+  const hasRacks = view.brokers().some(({ rack }) => rack !== "");
+  if (!hasRacks && countMachines(view.brokers()) === view.brokers().length) return losses;
+  const brokers = view
+    .brokers()
+    .map((broker): BrokerInfo => (broker.nodeId === nodeId ? { ...broker, state: "leaving", ...(successor !== undefined && { successor }) } : broker));
+  const machine = machineOf(view.broker(nodeId) ?? { nodeId });
+  const leaving = new Set(brokers.flatMap((broker) => (broker.state === "leaving" && machineOf(broker) === machine ? broker.nodeId : [])));
+  const lost = new Set(brokers.filter(isLost).map((broker) => broker.nodeId));
+  const chooser = new BrokerChooser({ ...withBrokers(view, brokers), isAlive: (id) => !lost.has(id) }, () => true);
+  const machinesOf = (nodeIds: readonly NodeId[]): number => countMachines(nodeIds.flatMap((id) => view.broker(id) ?? []));
+  for (const topic of allTopics(view)) {
+    for (const before of topic.assignments.map(finalBrokers)) {
+      if (!before.some((id) => leaving.has(id))) continue;
+      const after = chooser.choose(topic, before, topic.replicas) ?? before;
+      if (machinesOf(after) < machinesOf(before)) losses.machines += 1;
+      if (hasRacks && racksOf(view, after) < racksOf(view, before)) losses.racks += 1;
+    }
+  }
+  return losses;
+}
+
+function withBrokers(view: ChooserView, brokers: readonly BrokerInfo[]): ChooserView {
+  const byId = new Map(brokers.map((broker) => [broker.nodeId, broker]));
+  return {
+    brokers: () => brokers,
+    broker: (id) => byId.get(id),
+    topics: () => view.topics(),
+    topic: (name) => view.topic(name),
+    isAlive: (id) => view.isAlive(id),
+  };
+}

@@ -1,0 +1,49 @@
+import type { ReplicaSetId, Term } from "../../base/ids.js";
+import type { Clock } from "../../base/ports.js";
+import type { Replica } from "../replica/replica-ports.js";
+import type { Leadership } from "./view.js";
+
+/** The replica sets that this broker leads. All changes within one turn of the event loop are announced to the other brokers in one list. */
+export class OwnLeaderships {
+  readonly #clock: Clock;
+  readonly #announce: (changes: readonly Leadership[]) => void;
+  readonly #led = new Map<ReplicaSetId, Term>();
+  readonly #changes = new Map<ReplicaSetId, Leadership>();
+
+  constructor(clock: Clock, announce: (changes: readonly Leadership[]) => void) {
+    this.#clock = clock;
+    this.#announce = announce;
+  }
+
+  all(): Leadership[] {
+    return [...this.#led].map(([replicaSetId, term]) => ({ replicaSetId, term, leads: true }));
+  }
+
+  /** Updates the leaderships after the role, term, `serving` or failure of a replica has changed. */
+  changed({ replicaSetId, role, serving, term, failure }: Pick<Replica, "replicaSetId" | "role" | "serving" | "term" | "failure">): void {
+    const leads = role === "leader" && serving && failure === undefined;
+    const before = this.#led.get(replicaSetId);
+    if (!leads && before !== undefined) this.removed(replicaSetId);
+    if (!leads || before === term) return;
+    this.#led.set(replicaSetId, term);
+    this.#announceSoon({ replicaSetId, term, leads: true });
+  }
+
+  /** Removes a replica set that this broker no longer leads, for example because its replica was stopped. */
+  removed(replicaSetId: ReplicaSetId): void {
+    const term = this.#led.get(replicaSetId);
+    if (term === undefined) return;
+    this.#led.delete(replicaSetId);
+    this.#announceSoon({ replicaSetId, term, leads: false });
+  }
+
+  #announceSoon(change: Leadership): void {
+    this.#changes.set(change.replicaSetId, change);
+    if (this.#changes.size > 1) return;
+    this.#clock.soon(() => {
+      const changes = [...this.#changes.values()];
+      this.#changes.clear();
+      this.#announce(changes);
+    });
+  }
+}

@@ -1,0 +1,295 @@
+import { QuireError, toQuireError } from "../../base/errors.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
+import type { Clock, Logger } from "../../base/ports.js";
+import type { Configuration, LogSettings, Member, QuorumSet, Replica, ReplicaManager, ReplicaRecord } from "../replica/replica-ports.js";
+import { handOver } from "./controller/transfer-leader.js";
+import { LearnerCatchUp } from "./learner-catch-up.js";
+import { isLost } from "./lost-broker.js";
+import type { MetadataMachine } from "./metadata/metadata-machine.js";
+import type { MetadataChange } from "./metadata/metadata-section.js";
+import type { TargetConfiguration } from "./metadata/metadata-state.js";
+import { everyReplica } from "./metadata/partition-move.js";
+import { planConfiguration, planExit, planReplica } from "./reconcile-plan.js";
+import { WorkQueue } from "./work-queue.js";
+
+export interface ReconcilerOptions {
+  readonly self: NodeId;
+  readonly incarnation: string;
+  readonly machine: MetadataMachine;
+  readonly host: ReplicaManager;
+  /** Returns all replicas on this broker's disk. */
+  readonly stored: () => Promise<readonly ReplicaRecord[]>;
+  /** The log settings for replicas whose topic is not in the local metadata yet. Such replicas sync every batch, whatever `flush` says. */
+  readonly logSettings: LogSettings;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Called after a replica was stopped and its data deleted. */
+  readonly onRemoved: (id: ReplicaSetId) => void;
+  /** Called when the metadata shows that another disk has replaced this broker's disk. The process must then end. */
+  readonly onReplaced: (why: QuireError) => void;
+}
+
+/**
+ * The maximum number of replica sets that are reconciled concurrently. Each new replica waits for several syncs, and the file system combines the syncs of
+ * concurrent starts. With this limit, replicas start about 1.6 times as fast as with a limit of 8.
+ */
+const CONCURRENCY = 24;
+/** The maximum number of replicas that `Reconciler.start` opens concurrently. Each of them may read the end of its log from disk. */
+const RESUMES_MAX = 8;
+const RETRY_MS_MIN = 50;
+/** Half of the time limit of a round of `LearnerCatchUp`. */
+const RETRY_MS_MAX = 1_000;
+/**
+ * A placeholder for the initial configuration of a replica on disk whose topic is not in the local metadata yet. Such a replica reads its configuration from
+ * its snapshot and its log.
+ */
+const NOBODY: Configuration = { voters: [], learners: [], w: 1, r: 1 };
+const withoutLearners = ({ voters, w, r }: QuorumSet): Configuration => ({ voters, learners: [], w, r });
+
+/**
+ * Starts, updates and removes the replicas of this broker according to the metadata. Also changes the configurations of the replica sets that this broker
+ * leads. Examines all replica sets after a start or a restored snapshot, and otherwise only those that have changed. Sets no timer when there is no work.
+ */
+export class Reconciler {
+  readonly #options: ReconcilerOptions;
+  readonly #work: WorkQueue<ReplicaSetId>;
+  readonly #catchUp = new LearnerCatchUp();
+  readonly #stored = new Map<ReplicaSetId, ReplicaId>();
+  /** The log settings with which each replica was started or last updated. */
+  readonly #settings = new Map<ReplicaSetId, LogSettings>();
+  /** The last local replica of the metadata that has caught up. After a damaged replica was replaced, the new replica has to catch up too. */
+  #freshMetadata: Pick<Replica, "current"> | undefined;
+  #unwatch: () => void = () => undefined;
+  /** The last logged failure of each replica set. The next attempt does not log the same failure again. */
+  readonly #failures = new Map<ReplicaSetId, string>();
+  #replaced = false;
+  #stop: () => void = () => undefined;
+  readonly #stopping = new Promise<void>((resolve) => {
+    this.#stop = resolve;
+  });
+
+  constructor(options: ReconcilerOptions) {
+    this.#options = options;
+    this.#work = new WorkQueue({
+      clock: options.clock,
+      concurrency: CONCURRENCY,
+      retryMsMin: RETRY_MS_MIN,
+      retryMsMax: RETRY_MS_MAX,
+      run: (id) => this.#reconcile(id),
+    });
+  }
+
+  /** An upper bound for the number of replica sets that still have to be reconciled. 0 if there are none. */
+  get pending(): number {
+    return this.#work.size;
+  }
+
+  /**
+   * Opens the replicas on disk of all partitions that were not deleted, and begins to follow changes to the metadata. Does not wait for current metadata first,
+   * because elections need these replicas. Resolves when all of them that can be opened are running. The replica of the metadata itself is started elsewhere.
+   */
+  async start(): Promise<void> {
+    for (const { replicaSetId, replicaId } of await this.#options.stored()) {
+      if (replicaSetId !== METADATA_REPLICA_SET) this.#stored.set(replicaSetId, replicaId);
+    }
+    this.#unwatch = this.#options.machine.watch((change) => this.#metadataChanged(change));
+    const ids = [...this.#stored.keys()];
+    await Promise.all(Array.from({ length: RESUMES_MAX }, () => this.#resume(ids)));
+    this.#metadataChanged({ all: true, brokers: true, replicaSets: [], topics: [], groups: [] });
+  }
+
+  /**
+   * Queues the replica set for a check of its configuration if `replica` leads and is `serving`. Also remembers the local replica of the cluster metadata once
+   * that replica has caught up. Must be called when the role, `serving` or `current` of a replica has changed.
+   */
+  leadershipChanged(replica: Pick<Replica, "replicaSetId" | "role" | "serving" | "current">): void {
+    if (replica.replicaSetId === METADATA_REPLICA_SET) this.#noteFreshness(replica);
+    if (replica.role === "leader" && replica.serving) this.#work.add(replica.replicaSetId);
+  }
+
+  async stop(): Promise<void> {
+    this.#unwatch();
+    this.#stop();
+    await this.#work.stop();
+  }
+
+  async #resume(ids: ReplicaSetId[]): Promise<void> {
+    for (let id = ids.pop(); id !== undefined; id = ids.pop()) {
+      const replicaId = this.#stored.get(id);
+      if (replicaId === undefined || this.#isObsolete(id)) continue;
+      await this.#start(id, replicaId).catch((error: unknown) => this.#failed(id, error));
+    }
+  }
+
+  #metadataChanged(change: MetadataChange): void {
+    const { machine, self, incarnation, onReplaced } = this.#options;
+    if (change.brokers && !this.#replaced && machine.state.sections.brokers.isRetired(incarnation)) {
+      this.#replaced = true;
+      onReplaced(
+        new QuireError(
+          "CLUSTER_MISMATCH",
+          `another disk has replaced the disk of broker ${self}; empty this data folder before the broker starts with it again`,
+          {
+            details: { nodeId: self, incarnation },
+          },
+        ),
+      );
+    }
+    const ids = change.all ? this.#all() : change.replicaSets;
+    for (const id of ids) this.#work.add(id);
+  }
+
+  *#all(): Iterable<ReplicaSetId> {
+    yield METADATA_REPLICA_SET;
+    yield* this.#stored.keys();
+    for (const topic of this.#options.machine.state.sections.topics.all.values()) for (const partition of topic.assignments) yield partition.replicaSetId;
+  }
+
+  async #reconcile(id: ReplicaSetId): Promise<"done" | "again"> {
+    if (this.#replaced) return "done";
+    try {
+      if (id !== METADATA_REPLICA_SET && (await this.#reconcileReplica(id)) === "again") return "again";
+      const outcome = await this.#reconcileConfiguration(id);
+      this.#failures.delete(id);
+      return outcome;
+    } catch (error) {
+      this.#failed(id, error);
+      return "again";
+    }
+  }
+
+  async #reconcileReplica(id: ReplicaSetId): Promise<"done" | "again"> {
+    const { host, onRemoved } = this.#options;
+    const assigned = this.#assignedReplica(id);
+    const running = host.get(id) !== undefined;
+    const action = planReplica({ assigned, stored: this.#stored.get(id), running, deleted: this.#isObsolete(id), fresh: this.#isFresh() });
+    if (action === "wait") return "again";
+    if (action === "remove") {
+      await host.remove(id);
+      this.#stored.delete(id);
+      this.#settings.delete(id);
+      onRemoved(id);
+      // The partition may have moved away and back since this broker last looked.
+      if (assigned !== undefined) return "again";
+    } else if (action === "start" && assigned !== undefined) {
+      if (this.#options.machine.state.sections.store.seeds.get(id) === null) return "again";
+      await this.#start(id, assigned);
+    } else if (running) {
+      this.#updateSettings(id);
+    }
+    return "done";
+  }
+
+  /**
+   * Returns the replica that the metadata assigns to this broker. Returns undefined while the metadata lacks this disk's incarnation, because the assigned
+   * replicas are then those of the former disk.
+   */
+  #assignedReplica(id: ReplicaSetId): ReplicaId | undefined {
+    const { machine, self, incarnation } = this.#options;
+    if (machine.state.sections.brokers.all.get(self)?.incarnation !== incarnation) return undefined;
+    const partition = machine.state.sections.topics.partitionOf(id)?.partition;
+    return partition && everyReplica(partition).find((replica) => replica.nodeId === self)?.replicaId;
+  }
+
+  /** Whether the metadata proves that this broker's replica is not needed any more. */
+  #isObsolete(id: ReplicaSetId): boolean {
+    const { state } = this.#options.machine;
+    const stored = this.#stored.get(id);
+    return state.isDeleted(id) || (stored !== undefined && state.isMovedAway(id, stored));
+  }
+
+  #isFresh(): boolean {
+    const metadata = this.#options.host.get(METADATA_REPLICA_SET);
+    if (metadata === undefined) return false;
+    this.#noteFreshness(metadata);
+    return metadata === this.#freshMetadata;
+  }
+
+  /** When the metadata has caught up, queues the stored replicas, whose logs may then use the `flush` of their topics. */
+  #noteFreshness(metadata: Pick<Replica, "current">): void {
+    if (!metadata.current || metadata === this.#freshMetadata) return;
+    this.#freshMetadata = metadata;
+    for (const id of this.#stored.keys()) this.#work.add(id);
+  }
+
+  async #start(id: ReplicaSetId, replicaId: ReplicaId): Promise<void> {
+    const found = this.#options.machine.state.sections.topics.partitionOf(id);
+    const logSettings = this.#settingsOf(id) ?? { ...this.#options.logSettings, flush: "batch" };
+    const initial: Configuration = found === undefined ? NOBODY : withoutLearners(found.partition.initial);
+    // `#stored` is updated before the start, because even a failed start may have written data that must be removed later.
+    this.#stored.set(id, replicaId);
+    const seed = this.#options.machine.state.sections.store.seeds.get(id);
+    await this.#options.host.start({ replicaSetId: id, replicaId, initial, logSettings, ...(seed && { seed }) });
+    this.#settings.set(id, logSettings);
+  }
+
+  #updateSettings(id: ReplicaSetId): void {
+    const settings = this.#settingsOf(id);
+    const present = this.#settings.get(id);
+    if (settings === undefined || (present !== undefined && sameSettings(settings, present))) return;
+    this.#options.host.update(id, settings);
+    this.#settings.set(id, settings);
+  }
+
+  #settingsOf(id: ReplicaSetId): LogSettings | undefined {
+    const settings = this.#options.machine.state.sections.topics.partitionOf(id)?.topic.settings;
+    if (settings === undefined) return undefined;
+    const { segmentBytes, segmentAgeMs, flush, flushIntervalMs } = settings;
+    // Old metadata may still say `interval` for a topic that now promises a sync before each acknowledgement.
+    return { segmentBytes, segmentAgeMs, flush: this.#isFresh() ? flush : "batch", flushIntervalMs };
+  }
+
+  async #reconcileConfiguration(id: ReplicaSetId): Promise<"done" | "again"> {
+    const { host, machine, clock, logger } = this.#options;
+    const replica = host.get(id);
+    const target = machine.state.targetOf(id);
+    if (replica === undefined || target === undefined || replica.role !== "leader" || !replica.serving) {
+      this.#catchUp.forget(id);
+      return "done";
+    }
+    // The present configuration may be based on newer metadata than this broker has applied. In that case, a change now could restore an older configuration.
+    const basis = host.get(METADATA_REPLICA_SET)?.appliedIndex ?? 0;
+    if ((replica.configuration.basis ?? 0) > basis) return "again";
+    const isCaughtUp = (learner: ReplicaId): boolean => this.#catchUp.isCaughtUp(replica, learner, clock.monotonicMs());
+    const hasNoDisk = (nodeId: NodeId): boolean => isLost(machine.state.sections.brokers.all.get(nodeId));
+    const plan = planExit(planConfiguration(replica.configuration, target, isCaughtUp, hasNoDisk), replica.configuration, replica.replicaId);
+    if (plan.kind === "wait") return "again";
+    this.#catchUp.forget(id);
+    if (plan.kind === "done") return "done";
+    if (plan.kind === "hand-over") return await this.#handOver(replica, plan.candidates);
+    const change = { replicaSetId: id, from: describe(replica.configuration), to: describe(plan.target) };
+    logger.info(change, "changing the members of a replica set");
+    // `stop` does not wait for the change, because a change without a quorum may take a long time to fail. The next leader completes or repeats the change.
+    const changed = replica.reconfigure({ ...plan.target, basis }).then(() => true);
+    if (await Promise.race([changed, this.#stopping])) logger.info(change, "changed the members of a replica set");
+    this.#work.add(id);
+    return "done";
+  }
+
+  /** Transfers the leadership to the first of the candidates that can take it. */
+  async #handOver(leader: Replica, candidates: readonly Member[]): Promise<"done" | "again"> {
+    for (const { nodeId } of candidates) {
+      const moved = handOver(leader, nodeId, `replica set ${leader.replicaSetId}`).then(
+        () => true,
+        () => false,
+      );
+      if ((await Promise.race([moved, this.#stopping])) !== false) return "done";
+    }
+    return "again";
+  }
+
+  #failed(id: ReplicaSetId, error: unknown): void {
+    const { reason, message } = toQuireError(error);
+    if (this.#failures.get(id) === message) return;
+    this.#failures.set(id, message);
+    this.#options.logger.warn({ replicaSetId: id, reason, why: message }, "could not reconcile a replica set yet; trying again");
+  }
+}
+
+const sameSettings = (a: LogSettings, b: LogSettings): boolean =>
+  a.segmentBytes === b.segmentBytes && a.segmentAgeMs === b.segmentAgeMs && a.flush === b.flush && a.flushIntervalMs === b.flushIntervalMs;
+
+const describe = ({ voters, learners, w, r }: TargetConfiguration): string => {
+  const names = (members: typeof voters): string => members.map(({ replicaId, nodeId }) => `${replicaId}@${nodeId}`).join(" ");
+  return `voters ${names(voters)}, learners ${names(learners) || "none"}, W=${w} R=${r}`;
+};

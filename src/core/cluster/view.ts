@@ -1,0 +1,264 @@
+/**
+ * The ports of the control plane: a broker's view of its cluster, and the requests that change the cluster. Topics and brokers come from the
+ * replicated metadata. Leaders are soft state that the leaders themselves announce; the highest term wins.
+ */
+
+import type { AddressByProtocol } from "../../base/cluster/listener-addresses.js";
+import type { NodeId, ReplicaId, ReplicaSetId, Term } from "../../base/ids.js";
+import type { Cleanup } from "../../base/topics/cleanup.js";
+import type { KafkaConfigs } from "../../base/topics/kafka-configs.js";
+import type { TieringSettings } from "../../base/topics/tiering.js";
+import type { TimestampType } from "../../base/topics/timestamp-type.js";
+import type { AmqpView } from "../../protocols/amqp/state/amqp-info.js";
+import type { MqttInfo } from "../../protocols/mqtt/state/mappings/mqtt-info.js";
+import type { IdentityView } from "./access-info.js";
+
+export interface BrokerInfo {
+  readonly nodeId: NodeId;
+  readonly incarnation: string;
+  /** `host:port` for clients. */
+  readonly address: string;
+  /** `host:port` for other brokers. */
+  readonly peerAddress: string;
+  /** `host:port` for the clients of other protocols. Absent if the broker has no listener that the feature level stores (`storedListeners`). */
+  readonly listeners?: AddressByProtocol;
+  /** Empty if the broker has no rack. */
+  readonly rack: string;
+  /** Absent if the broker names no machine, and below `MACHINES_LEVEL`. `machineOf` supplies the default. */
+  readonly machine?: string;
+  /**
+   * Absent for a broker in normal service. A `drained` broker keeps its replicas, and leads a partition only if no other broker can. A `leaving` broker is
+   * drained too, gets no new replicas, and is removed from the cluster when it has none left.
+   */
+  readonly state?: "drained" | "leaving";
+  /** The broker that takes the replicas of a leaving broker, if one was named. It belongs to the cluster and is not leaving. */
+  readonly successor?: NodeId;
+}
+
+export interface TopicSettings extends TieringSettings {
+  /** The age at which records expire. Only whole segments are deleted, so a record can stay longer. 0: records never expire by age. */
+  readonly retentionMs: number;
+  /**
+   * The size to which retention reduces a partition. Its oldest segment is deleted if the later segments together have at least this size. 0 means no limit.
+   */
+  readonly retentionBytes: number;
+  readonly segmentBytes: number;
+  readonly segmentAgeMs: number;
+  /**
+   * `batch`, the default: records are synced before they are acknowledged. `interval`: records are synced every `flushIntervalMs`, so acknowledged records can
+   * be lost if W brokers lose power at the same time.
+   */
+  readonly flush: "batch" | "interval";
+  readonly flushIntervalMs: number;
+  /** The maximum size of the body of a batch, unless `recordBytesMax` needs more. */
+  readonly batchBytesMax: number;
+  /** The maximum size of a record, in place of the brokers' limit; 0 selects that limit again. Absent unless it was set. See `sizeLimitsOf`. */
+  readonly recordBytesMax?: number;
+  /**
+   * `delete`, the default: retention removes records. `compact`: compaction keeps the latest record of each key, and retention does not apply.
+   * `compact-delete`: both remove records. This setting and the next two are absent unless they were set; `compactionOf` supplies their defaults.
+   */
+  readonly cleanup?: Cleanup;
+  /** The minimum age of a record that compaction removes. */
+  readonly compactionLagMs?: number;
+  /** How long a tombstone, a record with a key and without a value, stays after the earlier records of its key were removed. */
+  readonly tombstoneRetentionMs?: number;
+  /** Absent unless it was set. Default: `create`. */
+  readonly timestampType?: TimestampType;
+  readonly kafkaConfigs?: KafkaConfigs;
+}
+
+export interface TopicSpec {
+  readonly name: string;
+  readonly partitions: number;
+  readonly replicas: number;
+  readonly writeQuorum: number;
+  readonly readQuorum: number;
+  readonly settings: TopicSettings;
+}
+
+export interface ReplicaAssignment {
+  readonly replicaId: ReplicaId;
+  readonly nodeId: NodeId;
+}
+
+export interface PartitionInfo {
+  readonly partition: number;
+  readonly replicaSetId: ReplicaSetId;
+  /** The first replica is the preferred leader. */
+  readonly replicas: readonly ReplicaAssignment[];
+  /** Present while the partition moves to other brokers. */
+  readonly move?: PartitionMove;
+}
+
+export interface PartitionMove {
+  /** The brokers that have the replicas when the move is complete, starting with the preferred leader. */
+  readonly target: readonly NodeId[];
+  /** New replicas that are being filled. They count in no quorum, and are not in `PartitionInfo.replicas` yet. Empty while the move waits for its turn. */
+  readonly joining: readonly ReplicaAssignment[];
+  /** Former replicas that may still vote or lead. They are not in `PartitionInfo.replicas` any more. */
+  readonly leaving: readonly ReplicaAssignment[];
+}
+
+export interface TopicInfo extends TopicSpec {
+  /** Unique. Unlike the name, the id is not used again after the topic is deleted. */
+  readonly topicId: string;
+  readonly createdMs: number;
+  /** The number of partitions before the first ones were added at feature level 9 or higher; absent until then. Half messages use only these. */
+  readonly originalPartitions?: number;
+  /** Set for a topic that was attached from the store of another cluster. It accepts no records, and changes nothing in the store. */
+  readonly isReadOnly?: true;
+  /** Rises with every change to the topic. */
+  readonly version: number;
+  readonly assignments: readonly PartitionInfo[];
+}
+
+export interface PartitionLeader {
+  readonly nodeId: NodeId;
+  readonly term: Term;
+}
+
+/** A broker's announcement that it leads a replica set in a term, or no longer leads it. */
+export interface Leadership {
+  readonly replicaSetId: ReplicaSetId;
+  readonly term: Term;
+  readonly leads: boolean;
+}
+
+export interface TopicPartition {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+/** The topics and leaders that have changed since a watcher was last called, so that the watcher need not examine the whole view. */
+export interface ViewChange {
+  /** Whether a snapshot has replaced the cluster metadata. Any topic or leader may then have changed. */
+  readonly all: boolean;
+  /** Names of topics that were created, changed or deleted. */
+  readonly topics: ReadonlySet<string>;
+  /** Replica sets whose leader may have changed. */
+  readonly leaders: ReadonlySet<ReplicaSetId>;
+}
+
+export interface ClusterView {
+  readonly clusterId: string;
+  readonly self: NodeId;
+  /** Rises with every change to the topics, brokers or leaders in this view. */
+  readonly version: number;
+  /** The broker that leads the cluster metadata; undefined if it is unknown or not connected. */
+  readonly controller: NodeId | undefined;
+  /** Whether this broker has caught up with the cluster metadata. If it has not, a topic that is missing from this view may exist. */
+  readonly ready: boolean;
+  /** The cluster's feature level, which every broker supports. It never decreases. */
+  readonly featureLevel: number;
+  /** The users, rules and quotas. They may be out of date while the view is not ready. */
+  readonly access: IdentityView;
+  readonly amqp: AmqpView;
+  /** A change raises `version` and calls the watchers. */
+  readonly mqtt: MqttInfo;
+  /** Returns the newest feature level that a broker supports; undefined while that broker is not connected. */
+  featureLevelOf(nodeId: NodeId): number | undefined;
+  brokers(): readonly BrokerInfo[];
+  broker(nodeId: NodeId): BrokerInfo | undefined;
+  /** Whether the link to a broker is up. True for this broker itself. */
+  isAlive(nodeId: NodeId): boolean;
+  /** Returns all topics of users, sorted by name. The other methods also know the internal topics. */
+  topics(): readonly TopicInfo[];
+  topic(name: string): TopicInfo | undefined;
+  /** Returns the name of a producer; undefined for a producer without a name. */
+  producerName(producerId: number): string | undefined;
+  /** Whether the controller has handed out this id, which has no owner. */
+  isProducerIdReserved(producerId: number): boolean;
+  partition(at: TopicPartition): PartitionInfo | undefined;
+  partitionOf(replicaSetId: ReplicaSetId): { topic: TopicInfo; partition: PartitionInfo } | undefined;
+  leader(replicaSetId: ReplicaSetId): PartitionLeader | undefined;
+  /** Calls `changed` after changes, at most once per turn of the event loop, until the returned function is called. */
+  watch(changed: (change: ViewChange) => void): () => void;
+}
+
+/**
+ * Changes the cluster. Only the controller accepts these requests, except `transferLeader`. Other brokers refuse them with NOT_LEADER, which names the
+ * controller, or with LEADER_UNKNOWN. A controller that was just elected refuses them with NOT_READY. Changes to the metadata can also fail with an error of
+ * `Replica.propose`, such as WRITE_OUTCOME_UNKNOWN. All errors are QuireErrors.
+ */
+export interface ClusterAdmin {
+  /** @throws QuireError INVALID_NAME, INVALID_FIELD, INVALID_QUORUM, INVALID_SETTING, NOT_ENOUGH_BROKERS, TOPIC_ALREADY_EXISTS, QUOTA_EXCEEDED, CONFLICT */
+  createTopic(spec: TopicRequest): Promise<TopicInfo>;
+  /**
+   * Changes a topic. Fields that are missing from `change` keep their values. Partitions can be added but not removed.
+   * @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND, INVALID_FIELD, INVALID_QUORUM, INVALID_SETTING, QUOTA_EXCEEDED, CONFLICT
+   */
+  updateTopic(name: string, change: TopicChange): Promise<TopicInfo>;
+  /** With `topicId`, from feature level 7 on, another topic of that name counts as missing. @throws QuireError INVALID_NAME, TOPIC_NOT_FOUND */
+  deleteTopic(name: string, topicId?: string): Promise<void>;
+  /** Moves the leadership of a partition to the broker `to`. Must be called on the partition's leader. */
+  transferLeader(at: TopicPartition, to: NodeId): Promise<void>;
+  /**
+   * Registers a new broker, or updates the addresses and the rack of a known broker. If a known broker has another incarnation, its disk is new, and all its
+   * replicas are replaced by new ones. Idempotent.
+   * @param featureLevel the newest feature level that the broker supports
+   * @throws QuireError CONFLICT while the broker with the former disk is running, or if the feature level is raised meanwhile; CLUSTER_MISMATCH for a disk that
+   * was replaced; BROKER_REMOVED for the disk of a removed broker; FEATURE_LEVEL_UNSUPPORTED if the broker does not support the cluster's feature level;
+   * INVALID_FIELD; QUOTA_EXCEEDED
+   */
+  registerBroker(broker: BrokerInfo, featureLevel: number): Promise<BrokerRegistration>;
+  /**
+   * Raises the cluster's feature level to the newest level that the controller supports, and returns that level. Idempotent.
+   * @throws QuireError FEATURE_LEVEL_UNSUPPORTED while a broker is not connected or does not support that level; CONFLICT if a broker with a new disk registers
+   * meanwhile
+   */
+  raiseFeatureLevel(): Promise<number>;
+  /** Reserves `count` consecutive producer ids. No id is reserved twice. @throws QuireError INVALID_FIELD */
+  reserveProducerIds(count: number): Promise<ProducerInfo>;
+  /**
+   * Starts a new instance of a named producer. Returns the producer's id and new epochs, which fence the former instance.
+   * @param owner the user who asks, only from feature level 9 on
+   * @throws QuireError INVALID_NAME, QUOTA_EXCEEDED
+   */
+  initProducer(name: string, owner?: string): Promise<ProducerInfo>;
+}
+
+export interface ProducerInfo {
+  /** At least 1. If several ids were reserved, this is the first of them. */
+  readonly producerId: number;
+  /** The first epoch that the producer may use. */
+  readonly epoch: number;
+  /** The number of epochs that the producer may use. */
+  readonly epochs: number;
+}
+
+export interface BrokerRegistration {
+  /** The id with which the broker creates its replica of the cluster metadata. It does not change while the broker keeps its disk. */
+  readonly metadataReplicaId: ReplicaId;
+}
+
+/**
+ * The properties of a new topic. Defaults: one partition; three replicas, or one per broker in a smaller cluster; majorities as W and R. Missing `settings` get
+ * the defaults in the controller's configuration.
+ */
+export interface TopicRequest {
+  readonly name: string;
+  readonly partitions?: number;
+  readonly replicas?: number;
+  readonly writeQuorum?: number;
+  readonly readQuorum?: number;
+  readonly settings?: Partial<TopicSettings>;
+  /** The brokers of each partition's replicas, the preferred leader first, if the caller chooses them. */
+  readonly placements?: readonly (readonly NodeId[])[];
+  /** Whether to check the request without creating the topic. */
+  readonly validateOnly?: boolean;
+}
+export interface TopicChange {
+  /** From feature level 9 on: the change is refused with CONFLICT unless the topic has this version. */
+  readonly ifVersion?: number;
+  readonly partitions?: number;
+  /** The brokers of each new partition's replicas, the preferred leader first, if the caller chooses them. */
+  readonly placements?: readonly (readonly NodeId[])[];
+  /** Another number of replicas starts a move of every partition. W and R then default to the majority. */
+  readonly replicas?: number;
+  /** With another number of replicas: the brokers to which each existing partition moves, if the caller chooses them. */
+  readonly targets?: readonly (readonly NodeId[])[];
+  readonly writeQuorum?: number;
+  readonly readQuorum?: number;
+  readonly settings?: Partial<TopicSettings>;
+}

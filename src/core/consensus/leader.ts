@@ -1,0 +1,153 @@
+/** How a leader begins its term, handles the replies of members, and steps down. */
+import { assert } from "../../base/assert.js";
+import { becomeFollower } from "./become-follower.js";
+import type { FollowerProgress } from "./follower-progress.js";
+import { advanceCommit, appendOwn } from "./leader-log.js";
+import { beginTransfer, giveUpTransfer, promptTarget, tickTransfer } from "./leader-transfer.js";
+import { sleepWhenIdle, wakeUp } from "./quiescence.js";
+import { hasQuorum } from "./quorum.js";
+import { addRead, beginRound, endRound, tickRound } from "./read-index.js";
+import { onAcknowledgement, replicateTo, replicateToAll, sendHeartbeats, trackMembers } from "./replication.js";
+import { announceRole, type Leadership, nextIndex, type State, termOf } from "./state.js";
+import { EntryKind, type Event, type Member, type Message } from "./types.js";
+
+type AppendReply = Extract<Message, { kind: "append-reply" }>;
+type HeartbeatReply = Extract<Message, { kind: "heartbeat-reply" }>;
+
+/** Makes this replica the leader, and begins its term with a no-op: earlier entries commit only with an entry of this term (safety rule 3). */
+export function becomeLeader<P>(state: State<P>): void {
+  const self = state.membership.formerMember(state.self);
+  assert(self !== undefined && state.doubt === undefined, "a leader is a member, or was one until the last change, and its log is whole");
+  state.role = "leader";
+  state.leader = self;
+  state.campaign.votes = undefined;
+  state.campaign.blocksCandidate = false;
+  const leadership: Leadership = {
+    progress: new Map(),
+    termStart: nextIndex(state),
+    round: 1,
+    reads: { waiting: [], confirming: undefined },
+    transfer: undefined,
+    heartbeatTicks: 0,
+    idleTicks: 0,
+    isAsleep: false,
+  };
+  state.leadership = leadership;
+  trackMembers(state, leadership);
+  announceRole(state);
+  appendOwn(state, EntryKind.noOp, null);
+  replicateToAll(state, leadership);
+}
+
+export function read<P>(state: State<P>, id: number): void {
+  const { leadership } = state;
+  if (leadership === undefined) {
+    state.effects.push({ kind: "read-failed", id });
+    return;
+  }
+  wakeUp(state, leadership);
+  if (addRead(state, leadership, id)) sendHeartbeats(state, leadership);
+}
+
+export function transfer<P>(state: State<P>, { id, to }: Extract<Event, { kind: "transfer" }>): void {
+  const { leadership } = state;
+  if (leadership === undefined) {
+    state.effects.push({ kind: "transfer-ended", id, done: false });
+    return;
+  }
+  wakeUp(state, leadership);
+  beginTransfer(state, leadership, id, to);
+}
+
+export function onAppendReply<P>(state: State<P>, from: Member, reply: AppendReply): void {
+  const member = onMemberContact(state, from, reply.round);
+  if (member === undefined || state.leadership === undefined) return;
+  if (onAcknowledgement(state, member, reply)) {
+    advanceCommit(state);
+    const { leadership } = state;
+    if (leadership?.transfer?.to === from.replicaId) promptTarget(state, leadership);
+  }
+}
+
+export function onHeartbeatReply<P>(state: State<P>, from: Member, { round }: HeartbeatReply): void {
+  const isFirstReply = state.leadership?.progress.get(from.replicaId)?.hasReplied === false;
+  const member = onMemberContact(state, from, round);
+  if (member === undefined) return;
+  // A broker drops the messages for a replica that is not open yet. Later replies prove no loss: they also overtake a slow sync.
+  if (isFirstReply) member.onProbeLost();
+  replicateTo(state, member);
+}
+
+/**
+ * Updates the progress of a member that has replied in this term, and answers the reads that a quorum has now confirmed.
+ * `round` is the round of read confirmations that the reply confirms. Returns the progress; undefined if this replica
+ * does not lead, or if the sender is not a member.
+ */
+function onMemberContact<P>(state: State<P>, from: Member, round: number): FollowerProgress | undefined {
+  const { leadership } = state;
+  const member = leadership?.progress.get(from.replicaId);
+  if (leadership === undefined || member === undefined) return undefined;
+  member.silentTicks = 0;
+  member.hasReplied = true;
+  member.isDown = false;
+  member.isInDoubt = round === 0;
+  if (member.isInDoubt && leadership.transfer?.to === from.replicaId) giveUpTransfer(state, leadership);
+  if (round > member.round) {
+    member.round = round;
+    if (endRound(state, leadership) && beginRound(state, leadership)) sendHeartbeats(state, leadership);
+  }
+  return member;
+}
+
+/**
+ * If this replica leads, sends a heartbeat to all members and probes the log of `from` again. Called when that member
+ * campaigns, is in doubt or asks for a heartbeat, because it may have missed messages or restarted.
+ */
+export function remindOfLeader<P>(state: State<P>, from: Member): void {
+  const { leadership } = state;
+  const member = leadership?.progress.get(from.replicaId);
+  if (leadership === undefined || member === undefined) return;
+  wakeUp(state, leadership);
+  if (member.flow === "replicate") member.forgetMatch();
+  member.isDown = false;
+  sendHeartbeats(state, leadership);
+  replicateTo(state, member);
+}
+
+export function tickLeader<P>(state: State<P>, leadership: Leadership): void {
+  leadership.heartbeatTicks++;
+  leadership.idleTicks++;
+  for (const member of leadership.progress.values()) if (member.tick()) replicateTo(state, member);
+  if (!reachesQuorum(state, leadership)) {
+    becomeFollower(state, { term: termOf(state), leader: null });
+    return;
+  }
+  tickTransfer(state, leadership);
+  if (tickRound(state, leadership)) sendHeartbeats(state, leadership);
+  sleepWhenIdle(state, leadership);
+  if (leadership.isAsleep || leadership.heartbeatTicks < state.options.heartbeatTicks) return;
+  sendHeartbeats(state, leadership);
+  promptTarget(state, leadership);
+}
+
+/** Check-quorum (safety rule 5): whether this leader and the members that replied within the last election timeout include a quorum of W voters. */
+const reachesQuorum = <P>(state: State<P>, { progress }: Leadership): boolean =>
+  hasQuorum(state.membership.current, "commit", (id) => id === state.self || (progress.get(id)?.silentTicks ?? Infinity) < state.options.electionTicks);
+
+/**
+ * Stops replication to a member while the link to its broker is down. Discards the member's acknowledgements, because
+ * the broker may come back with another disk.
+ */
+export function onMemberDown<P>(state: State<P>, leadership: Leadership, member: FollowerProgress): void {
+  wakeUp(state, leadership);
+  member.forgetMatch();
+  member.isDown = true;
+  member.hasReplied = false;
+  if (leadership.transfer?.to === member.member.replicaId) giveUpTransfer(state, leadership);
+}
+
+export function onMemberUp<P>(state: State<P>, leadership: Leadership, member: FollowerProgress): void {
+  wakeUp(state, leadership);
+  member.isDown = false;
+  replicateTo(state, member);
+}

@@ -1,0 +1,60 @@
+import type { CallContext } from "../../base/call-context.js";
+import { QuireError, toQuireError } from "../../base/errors.js";
+import { PEER_FORWARDING_LEVEL } from "../../base/feature-level.js";
+import { NoAnswerError } from "../../base/no-answer-error.js";
+import type { Metrics } from "../../base/ports.js";
+import { forwardingHeaders } from "../../wire/forwarding.js";
+import type { Init } from "../../wire/messages/messages.js";
+import type { UnaryMethod } from "../../wire/method.js";
+import { isGrpcLimit } from "../../wire/status.js";
+import type { BrokerInfo, ClusterView } from "../cluster/view.js";
+import type { PeerClient } from "./peer-client.js";
+
+/**
+ * Forwards requests of the public API to other brokers. A broker that supports feature level 2 accepts forwarded
+ * requests at its peer address, where only brokers connect. An older broker accepts them only at its public address,
+ * which clients also use.
+ */
+export class ForwardedCalls {
+  readonly #client: PeerClient;
+  readonly #view: Pick<ClusterView, "featureLevelOf">;
+  readonly #metrics: Metrics;
+
+  constructor(client: PeerClient, view: Pick<ClusterView, "featureLevelOf">, metrics: Metrics) {
+    this.#client = client;
+    this.#view = view;
+    this.#metrics = metrics;
+  }
+
+  /**
+   * Forwards one request with the deadline, the abort signal and the caller of `context`.
+   *
+   * @throws QuireError the refusal of the broker; `NoAnswerError` if no answer came
+   */
+  async call<Request, Response>(to: BrokerInfo, context: CallContext, method: UnaryMethod<Request, Response>, request: Init<Request>): Promise<Response> {
+    this.#metrics.counter("quire_requests_forwarded_total", { method: method.path }).add();
+    const featureLevel = this.#view.featureLevelOf(to.nodeId);
+    // Without the feature level, this broker cannot know which address accepts forwarded requests.
+    if (featureLevel === undefined) throw new NoAnswerError(new QuireError("BROKER_UNREACHABLE", `broker ${to.nodeId} is not connected`), false);
+    const address = featureLevel >= PEER_FORWARDING_LEVEL ? to.peerAddress : to.address;
+    const options = { nodeId: to.nodeId, timeoutMs: context.remainingMs(), signal: context.signal, metadata: forwardingHeaders(context.caller) };
+    try {
+      return await this.#client.call(address, method, request, options);
+    } catch (thrown) {
+      const error = toQuireError(thrown);
+      throw isUnanswered(error) ? new NoAnswerError(error, !wasNeverSent(error)) : error;
+    }
+  }
+}
+
+/**
+ * Whether the call ended without an answer from the broker: the connection failed, the deadline passed, the call was
+ * cancelled, or it exceeded a limit of gRPC.
+ */
+const isUnanswered = (error: QuireError): boolean => ["BROKER_UNREACHABLE", "DEADLINE", "CANCELLED"].includes(error.reason) || isGrpcLimit(error);
+
+/**
+ * Whether the call ended before its channel was connected. grpc-js shows this only in the text of the error. A test
+ * checks that the text has not changed.
+ */
+const wasNeverSent = (error: QuireError): boolean => error.reason === "BROKER_UNREACHABLE" && /^No connection established/.test(error.message);

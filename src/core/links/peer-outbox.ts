@@ -1,0 +1,134 @@
+import { limits, MIB } from "../../base/limits.js";
+import type { Serialized } from "../../wire/protobuf/message-parts.js";
+import type { ReplicaEnvelope } from "../replica/replica-ports.js";
+import { encodePeerMessageInParts, type LeadershipsMessage, type OutgoingMessage, type Parcel, parcelsOf } from "./peer-message-codec.js";
+
+/** The maximum total size of the parcels in one message. A larger parcel has a message of its own. */
+const MESSAGE_BYTES = limits.sharedMessageBytes;
+/**
+ * While gRPC buffers this many bytes, further envelopes wait in the outbox, where `clear` can still drop them. The
+ * buffered bytes are enough to keep the connection busy.
+ */
+const IN_FLIGHT_BYTES_MAX = 2 * MIB;
+
+/**
+ * Writes one message. Calls `taken` when the connection has accepted the message, which makes room for the next one.
+ */
+export type WriteMessage = (message: Serialized, taken: () => void) => void;
+
+type Status = Pick<OutgoingMessage, "diskRoom" | "wallMs">;
+
+/** The bounded send queue of one outgoing stream. It puts envelopes of many replica sets into one message. */
+export class PeerOutbox {
+  readonly #write: WriteMessage;
+  readonly #bytesMax: number;
+  #parcels: Parcel[] = [];
+  #queuedBytes = 0;
+  #pushedBytes = 0;
+  #inFlightBytes = 0;
+  readonly #leaderships: LeadershipsMessage[] = [];
+  #status: Status | undefined;
+  readonly #notes: string[] = [];
+  #notesBytes = 0;
+
+  constructor(bytesMax: number, write: WriteMessage) {
+    this.#bytesMax = bytesMax;
+    this.#write = write;
+  }
+
+  /** The approximate number of bytes that the connection has not yet accepted. */
+  get bytes(): number {
+    return this.#queuedBytes + this.#inFlightBytes;
+  }
+
+  /** The total size of all envelopes that were ever queued. */
+  get pushedBytes(): number {
+    return this.#pushedBytes;
+  }
+
+  /** The part of `pushedBytes` that was written or dropped. */
+  get dequeuedBytes(): number {
+    return this.#pushedBytes - this.#queuedBytes;
+  }
+
+  /**
+   * Queues an envelope for the next `flush`. Returns false if the queue is full. The last envelope may exceed the limit,
+   * because appends can keep a busy queue from ever having room for a large snapshot.
+   */
+  push(envelope: ReplicaEnvelope): boolean {
+    if (this.bytes >= this.#bytesMax) return false;
+    const parcels = parcelsOf(envelope);
+    let bytes = 0;
+    for (const parcel of parcels) bytes += parcel.bytes;
+    for (const parcel of parcels) this.#parcels.push(parcel);
+    this.#queuedBytes += bytes;
+    this.#pushedBytes += bytes;
+    return true;
+  }
+
+  /**
+   * Queues leaderships, even if the queue is full, because they would not be sent again. They cannot accumulate for
+   * long, because a stream whose peer does not answer is closed.
+   */
+  pushLeaderships(leaderships: LeadershipsMessage): void {
+    this.#leaderships.push(leaderships);
+  }
+
+  /** Queues a note for the next `flush`. Returns false if too many wait. */
+  pushNote(note: string): boolean {
+    if (this.#notesBytes + note.length > MESSAGE_BYTES) return false;
+    this.#notes.push(note);
+    this.#notesBytes += note.length;
+    return true;
+  }
+
+  /** Queues a status, even if the queue is full. The queue keeps only one status, in which new values replace old ones. */
+  pushStatus(status: Status): void {
+    this.#status = { ...this.#status, ...status };
+  }
+
+  /**
+   * Writes queued messages until `IN_FLIGHT_BYTES_MAX` is reached. Continues when the connection has accepted some of
+   * them.
+   */
+  flush(): void {
+    while (
+      this.#inFlightBytes < IN_FLIGHT_BYTES_MAX &&
+      (this.#parcels.length + this.#leaderships.length + this.#notes.length > 0 || this.#status !== undefined)
+    ) {
+      const leaderships = this.#leaderships.shift();
+      const status = this.#status;
+      this.#status = undefined;
+      const notes = this.#notes.length === 0 ? undefined : this.#notes.splice(0);
+      this.#notesBytes = 0;
+      const message = encodePeerMessageInParts({ parcels: this.#take(), notes, ...(leaderships && { leaderships }), ...status });
+      this.#inFlightBytes += message.length;
+      this.#write(message, () => {
+        this.#inFlightBytes -= message.length;
+        this.flush();
+      });
+    }
+  }
+
+  /** Drops the queued envelopes. */
+  clear(): void {
+    this.#parcels = [];
+    this.#queuedBytes = 0;
+  }
+
+  /**
+   * Removes the parcels of the next message from the queue. Uses `splice` instead of a read position, because a queue
+   * that is never empty would otherwise keep all sent parcels in memory.
+   */
+  #take(): Parcel[] {
+    let count = 0;
+    let bytes = 0;
+    for (const parcel of this.#parcels) {
+      if (bytes > 0 && bytes + parcel.bytes > MESSAGE_BYTES) break;
+      bytes += parcel.bytes;
+      count += 1;
+    }
+    this.#queuedBytes -= bytes;
+    return this.#parcels.splice(0, count);
+  }
+}

@@ -1,0 +1,35 @@
+/** Carries pipes of bytes as streams: `Relay` for temporary AMQP queues, and `MqttPipe`. */
+import type { ServerDuplexStream } from "@grpc/grpc-js";
+import type { OpenBytePipe } from "../../base/byte-pipe.js";
+import { QuireError } from "../../base/errors.js";
+import type { BrokerStreams } from "../../wire/broker-streams.js";
+import type { BrokerInfo } from "../cluster/view.js";
+import { peerService, type RelayChunk } from "./peer-service.js";
+
+const pipeEnded = (): QuireError => new QuireError("BROKER_UNREACHABLE", "the other broker has ended the stream");
+
+/** Both directions carry large messages, so `streams` needs a small window (src/wire/README.md, "One direction"). */
+export const dialledPipe =
+  (streams: Pick<BrokerStreams<BrokerInfo>, "open">, to: BrokerInfo, method: "Relay" | "MqttPipe"): OpenBytePipe =>
+  (events) => {
+    const stream = streams.open(to, peerService[method], { receive: ({ data }) => events.receive(data), ended: (error) => events.ended(error ?? pipeEnded()) });
+    return { send: (data, sent) => stream.send({ data }, sent), close: () => stream.cancel() };
+  };
+
+export const acceptedPipe =
+  (call: ServerDuplexStream<RelayChunk, Partial<RelayChunk>>): OpenBytePipe =>
+  (events) => {
+    let isOpen = true;
+    const close = (): void => {
+      if (isOpen) call.end();
+      isOpen = false;
+    };
+    const end = (): void => {
+      if (!isOpen) return;
+      close();
+      events.ended(pipeEnded());
+    };
+    call.on("data", ({ data }: RelayChunk) => isOpen && events.receive(data));
+    for (const event of ["cancelled", "end", "error", "close"]) call.on(event, end);
+    return { send: (data, sent) => void (isOpen && call.write({ data }, sent)), close };
+  };

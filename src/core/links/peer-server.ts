@@ -1,0 +1,39 @@
+import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
+import type { Clock } from "../../base/ports.js";
+import { peerServerOptions } from "../../wire/channel-options.js";
+import { isForwardable } from "../../wire/forwarding.js";
+import { bindServer, stopServer } from "../../wire/server/grpc-server.js";
+import { loadedService } from "../../wire/server/loaded-service.js";
+import type { CreateServer, RpcServer } from "../../wire/transport.js";
+import { createPeerHandlers, type PeerHandlersOptions } from "./peer-handlers.js";
+import { peerService } from "./peer-service.js";
+
+/**
+ * The server for other brokers. It listens before this broker belongs to a cluster, because founders must find each
+ * other.
+ */
+export class PeerServer {
+  readonly #server: RpcServer;
+  readonly #clock: Clock;
+
+  constructor(options: PeerHandlersOptions, createServer: CreateServer, clock: Clock) {
+    this.#server = createServer(peerServerOptions);
+    this.#clock = clock;
+    this.#server.addService(loadedService(peerService), createPeerHandlers(options) as unknown as UntypedServiceImplementation);
+  }
+
+  /** @throws QuireError INVALID_SETTING if the address is not available */
+  async start(listen: string): Promise<void> {
+    await bindServer(this.#server, listen, "peerListen");
+  }
+
+  /** Serves a public service for the requests and streams that other brokers forward. */
+  addService(service: ServiceDefinition, handlers: UntypedServiceImplementation): void {
+    const forwardable = Object.entries(service).filter(([, method]) => isForwardable(method));
+    this.#server.addService(Object.fromEntries(forwardable), handlers);
+  }
+
+  stop(graceMs: number): Promise<void> {
+    return stopServer(this.#server, this.#clock, graceMs);
+  }
+}

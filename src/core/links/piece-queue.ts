@@ -1,0 +1,65 @@
+import { Fifo } from "../../base/algorithms/fifo.js";
+import { KIB, MIB } from "../../base/limits.js";
+import { MessageParts, PREFIX_BYTES, type Serialized } from "../../wire/protobuf/message-parts.js";
+import { encodePeerMessageInParts, type Parcel, type Piece } from "./peer-message-codec.js";
+
+const PIECE_BYTES = 256 * KIB;
+/** The size of the pieces whose arrival is not confirmed. An entry of another replica set waits behind at most this much, however much the sockets buffer. */
+const WINDOW_BYTES = MIB;
+/** Leaders keep below this size (`ReplicationBudget.large`), unless their terms end while their entries wait here. */
+const QUEUED_BYTES_MAX = 64 * MIB;
+
+interface Waiting {
+  readonly piece: Piece;
+  readonly after: number;
+}
+
+/** The appends with a large entry that wait for a bulk stream, cut into pieces. The pieces are slices of the entry, not copies. */
+export class PieceQueue {
+  readonly #waiting = new Fifo<Waiting>();
+  /** The total size of all pieces that were ever queued, the part of it that was sent or dropped, and the part of that which the peer has confirmed. */
+  pushedBytes = 0;
+  dequeuedBytes = 0;
+  confirmedBytes = 0;
+
+  get bytes(): number {
+    return this.pushedBytes - this.dequeuedBytes;
+  }
+
+  /**
+   * Returns false if the queue is full.
+   *
+   * @param after the position in the stream's outbox that the append must not overtake, because a follower would reject it without the entries before it
+   */
+  push(parcel: Parcel, after: number): boolean {
+    if (this.bytes >= QUEUED_BYTES_MAX) return false;
+    const message = encodePeerMessageInParts({ parcels: [parcel] });
+    let offset = 0;
+    for (const part of partsOf(message)) {
+      for (let at = 0; at < part.length; at += PIECE_BYTES) {
+        const data = part.subarray(at, at + PIECE_BYTES);
+        this.#waiting.push({ piece: { messageBytes: message.length, offset, data }, after });
+        offset += data.length;
+      }
+    }
+    this.pushedBytes += message.length;
+    return true;
+  }
+
+  /** Returns the next piece, if the window has room and the outbox has reached its position. */
+  take(outboxPosition: number): Piece | undefined {
+    const next = this.#waiting.at(0);
+    if (next === undefined || next.after > outboxPosition || this.dequeuedBytes - this.confirmedBytes >= WINDOW_BYTES) return undefined;
+    this.#waiting.shift();
+    this.dequeuedBytes += next.piece.data.length;
+    return next.piece;
+  }
+
+  clear(): void {
+    this.#waiting.clear();
+    this.dequeuedBytes = this.pushedBytes;
+  }
+}
+
+const partsOf = (message: Serialized): readonly Uint8Array[] =>
+  message instanceof MessageParts ? message.parts.map((part, at) => (at === 0 ? part.subarray(PREFIX_BYTES) : part)) : [message];

@@ -1,0 +1,46 @@
+import type { ReplicaSetId } from "../../base/ids.js";
+import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
+
+type Records = Map<ReplicaSetId, ReplicaRecord>;
+
+/** The replicas on this broker's disk. The list is kept in memory, because a starting broker looks up thousands of replicas. */
+export class KnownReplicas {
+  readonly #store: Pick<ReplicaStore, "replicas">;
+  #loading: Promise<Records> | undefined;
+  #records: Records | undefined;
+
+  constructor(store: Pick<ReplicaStore, "replicas">) {
+    this.#store = store;
+  }
+
+  async get(id: ReplicaSetId): Promise<ReplicaRecord | undefined> {
+    this.#loading ??= this.#load();
+    return (await this.#loading).get(id);
+  }
+
+  add({ replicaSetId, replicaId }: ReplicaRecord): void {
+    this.#records?.set(replicaSetId, { replicaSetId, replicaId });
+  }
+
+  delete(id: ReplicaSetId): void {
+    this.#records?.delete(id);
+  }
+
+  /** Corrects the list for one replica set. After a failed change, the list may differ from the store. */
+  async refresh(id: ReplicaSetId): Promise<void> {
+    const record = (await this.#store.replicas()).find(({ replicaSetId }) => replicaSetId === id);
+    if (record === undefined) this.delete(id);
+    else this.add(record);
+  }
+
+  async #load(): Promise<Records> {
+    try {
+      const records = await this.#store.replicas();
+      this.#records = new Map(records.map((record) => [record.replicaSetId, record]));
+      return this.#records;
+    } catch (error) {
+      this.#loading = undefined;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,339 @@
+import { assert } from "../../base/assert.js";
+import { QuireError } from "../../base/errors.js";
+import { METADATA_REPLICA_SET, type NodeId, type ReplicaId, type ReplicaSetId } from "../../base/ids.js";
+import type { Clock, Counter, Logger, Metrics, Random } from "../../base/ports.js";
+import { membersOf } from "../consensus/configuration.js";
+import type { CoreOptions } from "../consensus/types.js";
+import type { LogSettings } from "../storage/log.js";
+import type { ReplicaRecord, ReplicaStore } from "../storage/replica-store.js";
+import { FillPace } from "./fill-pace.js";
+import type { FrameOptions } from "./frames.js";
+import { KnownReplicas } from "./known-replicas.js";
+import { type LeadershipClaim, orphansOf } from "./leadership-claims.js";
+import { hasOtherVoters, type LogFactory, openReplica, setAside } from "./open-replica.js";
+import type { LocalReplica } from "./replica.js";
+import { EntryKind, type Peers, type Replica, type ReplicaEnvelope, type ReplicaManager, type ReplicaSpec, type StateMachine } from "./replica-ports.js";
+import { ReplicaTicker } from "./replica-ticker.js";
+import { ReplicationBudget } from "./replication-budget.js";
+import { ReplicationDelays } from "./replication-delays.js";
+import type { CutPolicy } from "./snapshot-plan.js";
+
+export interface ReplicaManagerOptions extends FrameOptions {
+  readonly self: NodeId;
+  readonly store: ReplicaStore;
+  readonly logs: LogFactory;
+  readonly peers: Peers;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  /** Returns whether this broker's disk has room for this many bytes of records from leaders. If so, the bytes count as used. */
+  readonly takesRecords: (bytes: number) => boolean;
+  /** Returns the throttle for filling the learners of partitions; 0 if there is none. */
+  readonly fillBytesPerSecond?: () => number;
+  readonly tickMs: number;
+  readonly core: Omit<CoreOptions, "random">;
+  readonly machineFor: (replicaSetId: ReplicaSetId) => { machine: StateMachine; cutPolicy: CutPolicy };
+  /** Called when the role, term, leader or `serving` of a replica may have changed, and when the replica is `current` for the first time. */
+  readonly leadershipChanged: (replica: Replica) => void;
+}
+
+const STOPS_MAX = 16;
+
+/** Manages all replicas of this broker: opens, ticks, stops and removes them, and passes them the events of the links to other brokers. */
+export class LocalReplicaManager implements ReplicaManager {
+  readonly #options: ReplicaManagerOptions;
+  readonly #core: CoreOptions;
+  readonly #replicas = new Map<ReplicaSetId, LocalReplica>();
+  /** The last task of each replica set. The tasks of one set run one after the other, because its log must not be opened while it is being removed. */
+  readonly #tasks = new Map<ReplicaSetId, Promise<unknown>>();
+  /**
+   * The pre-vote for the first term of each replica set that is being opened. Brokers create their replicas at about the same time, and the first candidate
+   * would otherwise often have to wait for its next attempt.
+   */
+  readonly #earlyPreVotes = new Map<ReplicaSetId, { readonly from: NodeId; readonly envelope: ReplicaEnvelope }>();
+  /** The newest log settings of each replica set. They may change while its log is being opened, and a damaged log is opened again later. */
+  readonly #logSettings = new Map<ReplicaSetId, LogSettings>();
+  readonly #down = new Set<NodeId>();
+  readonly #ticker: ReplicaTicker;
+  readonly #known: KnownReplicas;
+  readonly #budget: ReplicationBudget;
+  readonly #delays: ReplicationDelays;
+  readonly #electionsWon: Counter;
+  readonly #failures: Counter;
+  #isStopped = false;
+
+  constructor(options: ReplicaManagerOptions) {
+    const { core, random, clock, tickMs, store } = options;
+    this.#options = options;
+    this.#core = { ...core, random: (bound) => random.below(bound) };
+    this.#ticker = new ReplicaTicker(clock, tickMs);
+    this.#known = new KnownReplicas(store);
+    this.#budget = new ReplicationBudget(core.inflightBytesMax, options.fillBytesPerSecond && new FillPace(clock, options.fillBytesPerSecond));
+    this.#delays = new ReplicationDelays(options);
+    this.#electionsWon = options.metrics.counter("quire_elections_won_total", {});
+    this.#failures = options.metrics.counter("quire_replicas_failed_total", {});
+  }
+
+  get(id: ReplicaSetId): LocalReplica | undefined {
+    return this.#replicas.get(id);
+  }
+
+  all(): Iterable<LocalReplica> {
+    return this.#replicas.values();
+  }
+
+  /** See `FillPace.committed`. */
+  committed(bytes: number, tookMs: number): void {
+    this.#budget.fill?.committed(bytes, tookMs);
+  }
+
+  /** The number of replicas that need ticks. */
+  get awake(): number {
+    return this.#ticker.awake;
+  }
+
+  start(spec: ReplicaSpec): Promise<LocalReplica> {
+    this.update(spec.replicaSetId, spec.logSettings);
+    const running = this.#replicas.get(spec.replicaSetId);
+    if (running !== undefined && running.replicaId === spec.replicaId && !this.#tasks.has(spec.replicaSetId)) return Promise.resolve(running);
+    return this.#enqueue(spec.replicaSetId, () => this.#open(spec));
+  }
+
+  update(id: ReplicaSetId, logSettings: LogSettings): void {
+    this.#logSettings.set(id, logSettings);
+    this.#replicas.get(id)?.log.configure(logSettings);
+  }
+
+  remove(id: ReplicaSetId): Promise<void> {
+    this.#logSettings.delete(id);
+    return this.#enqueue(id, () => this.#remove(id));
+  }
+
+  /**
+   * Passes a message from another broker to the replica that it is addressed to. Drops the message if that replica is not
+   * open on this broker (except a first pre-vote while it opens), or if the disk has no room for the records in the message.
+   */
+  receive(from: NodeId, envelope: ReplicaEnvelope): void {
+    const replica = this.#replicas.get(envelope.replicaSetId);
+    if (replica === undefined) return this.#holdPreVote(from, envelope);
+    if (replica.replicaId !== envelope.to) return;
+    const bytes = newRecordBytes(replica, envelope);
+    // If the disk has no room for the records, the message is dropped as if it were lost. This broker reports the full
+    // disk to its peers separately, and the leader sends the entries again when there is room.
+    if (bytes > 0 && !this.#options.takesRecords(bytes)) return;
+    replica.step({ kind: "message", from: { replicaId: envelope.from, nodeId: from }, message: envelope.message });
+    // The last messages of a broker can arrive after its link has broken, and the core takes them as a sign of life. After a late heartbeat, a follower
+    // would sleep although its leader is gone.
+    if (this.#down.has(from)) replica.step({ kind: "peer-down", nodeId: from });
+  }
+
+  peerUp(nodeId: NodeId): void {
+    this.#down.delete(nodeId);
+    for (const replica of this.#replicas.values()) {
+      if (hasMemberOn(replica, nodeId)) replica.step({ kind: "peer-up", nodeId });
+    }
+  }
+
+  peerDown(nodeId: NodeId): void {
+    this.#down.add(nodeId);
+    for (const replica of this.#replicas.values()) {
+      if (hasMemberOn(replica, nodeId)) replica.step({ kind: "peer-down", nodeId });
+    }
+  }
+
+  brokerRemoved(nodeId: NodeId): void {
+    this.#delays.forget(nodeId);
+  }
+
+  /**
+   * Handles another broker's report on the replica sets that it leads. The sleeping followers of a leader that has
+   * resigned get the same events as after a broken link.
+   */
+  onLeadershipClaims(broker: NodeId, claims: readonly LeadershipClaim[], isComplete: boolean): void {
+    for (const replica of orphansOf(this.#replicas, { broker, claims, isComplete })) {
+      replica.step({ kind: "peer-down", nodeId: broker });
+      if (!this.#down.has(broker)) replica.step({ kind: "peer-up", nodeId: broker });
+    }
+  }
+
+  /** Stops all replicas, several at a time. If some fail to stop, the others are still stopped, and the first error is thrown at the end. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#ticker.stop();
+    this.#budget.fill?.stop();
+    await Promise.allSettled(this.#tasks.values());
+    const replicas = [...this.#replicas.values()];
+    const errors: unknown[] = [];
+    const workers = Array.from({ length: STOPS_MAX }, async () => {
+      for (let replica = replicas.pop(); replica !== undefined; replica = replicas.pop()) await replica.stop().catch((error) => errors.push(error));
+    });
+    await Promise.all(workers);
+    this.#replicas.clear();
+    if (errors.length > 0) throw errors[0];
+  }
+
+  #holdPreVote(from: NodeId, envelope: ReplicaEnvelope): void {
+    const { replicaSetId, message } = envelope;
+    if (message.kind === "pre-vote" && message.term === 1 && this.#tasks.has(replicaSetId)) this.#earlyPreVotes.set(replicaSetId, { from, envelope });
+  }
+
+  #enqueue<T>(id: ReplicaSetId, task: () => Promise<T>): Promise<T> {
+    const before = this.#tasks.get(id) ?? Promise.resolve();
+    const done = before
+      .catch(() => undefined)
+      .then(() => {
+        if (this.#isStopped) throw new QuireError("SHUTTING_DOWN", "this broker is stopping");
+        return task();
+      })
+      .finally(() => {
+        if (this.#tasks.get(id) === done) this.#tasks.delete(id);
+        this.#earlyPreVotes.delete(id);
+      });
+    this.#tasks.set(id, done);
+    return done;
+  }
+
+  async #remove(id: ReplicaSetId): Promise<void> {
+    const { logger, logs, store } = this.#options;
+    const replica = this.#forget(id);
+    // The data is deleted even if the replica does not stop cleanly.
+    await replica?.stop().catch((error: unknown) => logger.warn({ replicaSetId: id, error }, "a replica to be removed did not stop cleanly"));
+    const record = await this.#known.get(id);
+    if (record === undefined) return;
+    await logs.delete(record);
+    await store.removeReplica(id);
+    this.#known.delete(id);
+  }
+
+  #forget(id: ReplicaSetId): LocalReplica | undefined {
+    const replica = this.#replicas.get(id);
+    if (replica === undefined) return undefined;
+    this.#replicas.delete(id);
+    this.#ticker.setTicking(replica, false);
+    return replica;
+  }
+
+  async #open(spec: ReplicaSpec): Promise<LocalReplica> {
+    const { replicaSetId, replicaId } = spec;
+    const former = this.#replicas.get(replicaSetId);
+    if (former?.replicaId === replicaId) return former;
+    const known = await this.#known.get(replicaSetId);
+    refuseOlder(spec, known);
+    if (former !== undefined) await this.#remove(replicaSetId);
+    const { peers, store, logs, logger, machineFor } = this.#options;
+    const replica = await openReplica({
+      spec,
+      known: await this.#known.get(replicaSetId),
+      preferredLeader: known?.replicaId === replicaId ? undefined : this.#preferredLeaderOf(spec),
+      store,
+      logs,
+      peers,
+      ...machineFor(replicaSetId),
+      logger,
+      electionsWon: this.#electionsWon,
+      core: this.#core,
+      // The cluster metadata has its own budget, because it must not wait for records.
+      budget: replicaSetId === METADATA_REPLICA_SET ? new ReplicationBudget(this.#core.inflightBytesMax) : this.#budget,
+      delays: this.#delays,
+      frames: this.#options,
+      events: {
+        ticking: (self, isNeeded) => this.#setTicking(self, isNeeded),
+        leadershipChanged: (self) => this.#onLeadershipChanged(self),
+        reconfigured: (self) => this.#reportDownMembers(self),
+        failed: (self, why) => this.#onFailed(self, spec, why),
+      },
+    }).catch(async (error: unknown) => {
+      await this.#known.refresh(replicaSetId);
+      throw error;
+    });
+    this.#known.add(spec);
+    replica.log.configure(this.#logSettings.get(replicaSetId) ?? spec.logSettings);
+    assert(!this.#replicas.has(replicaSetId), "a replica set has one replica per broker");
+    this.#replicas.set(replicaSetId, replica);
+    this.#setTicking(replica, replica.ticking);
+    for (const nodeId of this.#down) replica.step({ kind: "peer-down", nodeId });
+    const early = this.#earlyPreVotes.get(replicaSetId);
+    if (early !== undefined && !this.#down.has(early.from)) this.receive(early.from, early.envelope);
+    return replica;
+  }
+
+  /** Returns the preferred leader of a new replica set: the first voter, unless its broker is down. */
+  #preferredLeaderOf({ initial }: ReplicaSpec): ReplicaId | undefined {
+    const [first] = initial.voters;
+    return first === undefined || this.#down.has(first.nodeId) ? undefined : first.replicaId;
+  }
+
+  #onLeadershipChanged(replica: Replica): void {
+    if (replica.role === "leader" && !replica.serving) this.#reportDownMembers(replica);
+    this.#options.leadershipChanged(replica);
+  }
+
+  /**
+   * A new leader assumes that all members are up, and every leader assumes this of a new member. It would never sleep while the broker of one is down, and
+   * would accept a transfer to that member. `#down` does not suffice here, because it lacks the brokers that have never connected to this process.
+   */
+  #reportDownMembers(replica: Replica): void {
+    const { self, peers } = this.#options;
+    for (const { nodeId } of membersOf(replica.configuration)) {
+      const isDown = nodeId !== self && peers.queuedBytes(nodeId) === Number.POSITIVE_INFINITY;
+      if (isDown) this.#replicas.get(replica.replicaSetId)?.step({ kind: "peer-down", nodeId });
+    }
+  }
+
+  #onFailed(replica: Replica, spec: ReplicaSpec, { isLogDamaged }: { isLogDamaged: boolean }): void {
+    this.#failures.add();
+    this.#setTicking(replica, false);
+    this.#options.leadershipChanged(replica);
+    if (!isLogDamaged || !hasOtherVoters(replica)) return;
+    this.#enqueue(spec.replicaSetId, () => this.#replaceLog(replica, spec)).catch((error: unknown) =>
+      this.#options.logger.error(
+        { replicaSetId: spec.replicaSetId, replicaId: spec.replicaId, error },
+        "a replica with a damaged log could not be opened again",
+      ),
+    );
+  }
+
+  /** Opens a failed replica again without its damaged log. The other replicas have the entries. */
+  async #replaceLog(failed: Replica, spec: ReplicaSpec): Promise<void> {
+    if (this.#replicas.get(spec.replicaSetId) !== failed) return;
+    await this.#forget(spec.replicaSetId)?.stop();
+    await setAside(this.#options, spec);
+    await this.#open(spec);
+  }
+
+  /** Starts or stops the ticks of a replica. Does nothing if the replica was replaced or removed. */
+  #setTicking(self: Replica, isNeeded: boolean): void {
+    const replica = this.#replicas.get(self.replicaSetId);
+    if (replica !== undefined && replica === self) this.#ticker.setTicking(replica, isNeeded);
+  }
+}
+
+/** Returns the size, in bytes, of the record batches in an append message that are new to the replica's log. */
+function newRecordBytes({ log }: LocalReplica, { message }: ReplicaEnvelope): number {
+  if (message.kind !== "append") return 0;
+  let bytes = 0;
+  for (const { kind, index, payload } of message.entries) {
+    if (kind === EntryKind.records && index > log.lastIndex && payload !== null && "body" in payload) bytes += payload.body.length;
+  }
+  return bytes;
+}
+
+const hasMemberOn = (replica: LocalReplica, nodeId: NodeId): boolean => {
+  const { voters, learners, incoming } = replica.configuration;
+  const isThere = (member: { nodeId: NodeId }): boolean => member.nodeId === nodeId;
+  return voters.some(isThere) || learners.some(isThere) || (incoming?.voters.some(isThere) ?? false) || replica.leader?.nodeId === nodeId;
+};
+
+/**
+ * Refuses to start a replica with a lower id than the one on disk. Replica ids are never used again and only increase,
+ * so a lower id comes from old metadata. Starting that replica would delete newer data.
+ */
+function refuseOlder({ replicaSetId, replicaId }: ReplicaSpec, known: ReplicaRecord | undefined): void {
+  if (known === undefined || known.replicaId <= replicaId) return;
+  throw new QuireError(
+    "CONFLICT",
+    `replica ${known.replicaId} of set ${replicaSetId} is on this disk; replica ${replicaId} is older and is not created again`,
+    { details: { replicaSetId, replicaId, known: known.replicaId } },
+  );
+}

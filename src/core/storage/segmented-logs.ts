@@ -1,0 +1,185 @@
+import type { Clock, ClusterTime, Histogram, Metrics } from "../../base/ports.js";
+import { TailCache } from "./cache/tail-cache.js";
+import { RetryingFiles } from "./disk/retrying-files.js";
+import { type Files, makeLastingFolder } from "./files.js";
+import { JOURNAL_LIMITS, type Journal, openJournal } from "./journal/journal.js";
+import type { Log, LogCallbacks, LogSettings } from "./log.js";
+import type { ReplicaRecord, ReplicaStore } from "./replica-store.js";
+import { LogEnds } from "./segments/log-ends.js";
+import { openSegmentedLog } from "./segments/open-segmented-log.js";
+import { OpenSegments } from "./segments/open-segments.js";
+import { SharedFolder } from "./shared-folder.js";
+
+interface SegmentedLogsOptions {
+  readonly files: Files;
+  readonly clock: Clock;
+  /** The cluster time, from which segments get their dates. */
+  readonly time: ClusterTime;
+  readonly metrics: Metrics;
+  /** The folder that contains a folder for each log. */
+  readonly folder: string;
+  /** `hardState` distinguishes a new replica from one that has lost its log. The other methods are for the journal. */
+  readonly store: Pick<ReplicaStore, "hardState" | "get" | "put" | "replicas">;
+  /** The journal that all logs share for small appends. Without a journal, every append is synced in its own log. */
+  readonly journal?: { readonly folder: string; readonly appendBytesMax: number };
+  /**
+   * Raises the data folder to format 2, which release 0.1.0 refuses to open. Each log calls this function before it writes its first frame of version 2,
+   * because release 0.1.0 would treat such a frame as damage.
+   */
+  readonly raiseDataFormat: () => Promise<void>;
+  /** The size of the tail cache, in bytes, for all logs together. Frames that are not yet in their log's segments stay in memory even beyond this size. */
+  readonly cacheBytes: number;
+}
+
+/** The maximum number of segments, of all logs together, that stay open for later reads. */
+const OPEN_SEGMENTS_MAX = 128;
+/** The file with the end of each log; see `LogEnds`. */
+const ENDS = "ends";
+const BOOT_ID = "/proc/sys/kernel/random/boot_id";
+
+/** The logs of one broker. Each log has its own folder. The logs share memory, open files and the journal. */
+export class SegmentedLogs {
+  readonly #options: SegmentedLogsOptions;
+  readonly #files: Files;
+  readonly #logsFolder: SharedFolder;
+  readonly #tailCache: TailCache;
+  readonly #openSegments: OpenSegments;
+  readonly #syncSeconds: Histogram;
+  #bootId: Promise<string> | undefined;
+  #folderMade: Promise<void> | undefined;
+  #journal: Promise<Journal> | undefined;
+  #ends: Promise<LogEnds | undefined> | undefined;
+
+  constructor(options: SegmentedLogsOptions) {
+    this.#options = options;
+    this.#tailCache = new TailCache(options.cacheBytes, options.clock);
+    this.#files = new RetryingFiles(options.files, options.clock);
+    this.#logsFolder = new SharedFolder(options.files, options.folder);
+    this.#openSegments = new OpenSegments(this.#files, OPEN_SEGMENTS_MAX);
+    this.#syncSeconds = options.metrics.histogram("quire_log_sync_duration_seconds", {});
+  }
+
+  /** The approximate size of the newest frames that all logs keep in memory. */
+  get cachedBytes(): number {
+    return this.#tailCache.bytes;
+  }
+
+  /**
+   * Opens the log of a replica, or creates it. While the replica's term is 0, its log may be missing, because the replica has acknowledged nothing. In a later
+   * term, a missing log counts as lost: the new log is in doubt.
+   */
+  async open(record: ReplicaRecord, settings: LogSettings, callbacks: LogCallbacks): Promise<Log> {
+    const { clock, time, store, raiseDataFormat } = this.#options;
+    const files = this.#files;
+    this.#bootId ??= readBootId(files);
+    this.#ends ??= this.#openEnds();
+    await this.#makeFolder();
+    const { term } = await store.hardState(record.replicaSetId);
+    const [tailCache, openSegments, folder, bootId] = [this.#tailCache, this.#openSegments, this.#folderOf(record), await this.#bootId];
+    const journal = await this.#openJournal();
+    const endNote = (await this.#ends)?.noteOf(record);
+    const shared = { files, clock, time, tailCache, openSegments, syncSeconds: this.#syncSeconds, bootId, raiseDataFormat };
+    const options = { ...shared, logsFolder: this.#logsFolder, folder, settings, callbacks, isNew: term === 0, ...(endNote && { endNote }) };
+    return openSegmentedLog(journal === undefined ? options : { ...options, journal: { journal, record } });
+  }
+
+  /** Closes the files that the logs share. All logs must be closed first. */
+  async close(): Promise<void> {
+    const journal = await this.#journal?.catch(() => undefined);
+    await journal?.close();
+    await (await this.#ends)?.close();
+  }
+
+  /**
+   * Moves the files of a closed log to another folder and returns that folder. Replaces the files that an earlier call has moved there. Discards the log's
+   * entries in the journal.
+   */
+  async setAside(record: ReplicaRecord): Promise<string> {
+    const { files } = this.#options;
+    const aside = this.#asideOf(record);
+    await files.removeFolder(aside);
+    await this.#logsFolder.change(() => files.rename(this.#folderOf(record), aside));
+    await this.#forget(record);
+    return aside;
+  }
+
+  /** Removes the files of a closed log, and those that `setAside` has moved. */
+  async delete(record: ReplicaRecord): Promise<void> {
+    const { files, folder } = this.#options;
+    if ((await files.list(folder)) !== undefined) {
+      await this.#logsFolder.change(async () => {
+        await files.removeFolder(this.#asideOf(record));
+        await files.removeFolder(this.#folderOf(record));
+      });
+    }
+    await this.#forget(record);
+  }
+
+  async #forget(record: ReplicaRecord): Promise<void> {
+    (await this.#journal?.catch(() => undefined))?.release(record);
+    await (await this.#ends)?.forget(record);
+  }
+
+  /** Creates the folder of all logs if it is missing, and resolves when its name is on disk. After a rejection, the next call tries again. */
+  #makeFolder(): Promise<void> {
+    const { folder } = this.#options;
+    const make = async (): Promise<void> => {
+      // Nothing is put into the folder before its name is on disk. An empty one may be from a process that ended before the sync.
+      if (((await this.#files.list(folder)) ?? []).length === 0) await makeLastingFolder(this.#files, folder);
+    };
+    this.#folderMade ??= make().catch((error: unknown) => {
+      this.#folderMade = undefined;
+      throw error;
+    });
+    return this.#folderMade;
+  }
+
+  /**
+   * Opens the file with the end of each log. Resolves with undefined after a disk error, because the file is needed only to detect a log that was cut off
+   * between two entries.
+   */
+  async #openEnds(): Promise<LogEnds | undefined> {
+    const { folder, clock } = this.#options;
+    try {
+      await this.#makeFolder();
+      return await LogEnds.open(this.#files, clock, `${folder}/${ENDS}`);
+    } catch {
+      return undefined;
+    }
+  }
+
+  /**
+   * Opens the journal if it is not open yet. Must be called before a log is opened, because the journal may contain entries that the previous process did not
+   * write to the log's segments.
+   */
+  async #openJournal(): Promise<Journal | undefined> {
+    const { journal, store, clock, metrics } = this.#options;
+    if (journal === undefined) return undefined;
+    const limits = { ...JOURNAL_LIMITS, partBytesMax: journal.appendBytesMax };
+    this.#journal ??= openJournal({ files: this.#files, folder: journal.folder, store, clock, metrics, limits });
+    try {
+      return await this.#journal;
+    } catch (error) {
+      // The next call tries again.
+      this.#journal = undefined;
+      throw error;
+    }
+  }
+
+  #asideOf(record: ReplicaRecord): string {
+    return `${this.#folderOf(record)}.damaged`;
+  }
+
+  #folderOf({ replicaSetId, replicaId }: ReplicaRecord): string {
+    return `${this.#options.folder}/${replicaSetId}-${replicaId}`;
+  }
+}
+
+/** Returns the id of the machine's current boot, or an empty string if the id is unknown. */
+async function readBootId(files: Files): Promise<string> {
+  try {
+    return (await files.readAll(BOOT_ID))?.toString().trim() ?? "";
+  } catch {
+    return "";
+  }
+}

@@ -1,0 +1,40 @@
+import type { AmqpQueueDescription } from "../model/descriptions.js";
+import type { BindingSpec, ExchangeSpec, PolicySpec, VhostSpec } from "../model/topology.js";
+
+/** Replaces the AMQP table of an object with JSON, such as `{ "x-message-ttl": 60000 }`. */
+type WithJson<Spec> = Omit<Spec, "arguments" | "authors"> & { readonly arguments: Readonly<Record<string, unknown>> };
+
+/** Makes all but the named fields optional. */
+type Given<Fields, Name extends keyof Fields> = Pick<Fields, Name> & { readonly [Other in Exclude<keyof Fields, Name>]?: Fields[Other] | undefined };
+
+/** The AMQP objects by their kind, as lists return them. */
+export interface AmqpObjects {
+  /** The number of exchanges leaves out the built-in ones. */
+  readonly vhost: VhostSpec & Readonly<Record<"policies" | "exchanges" | "queues" | "bindings", number>>;
+  readonly policy: Omit<PolicySpec, "authors">;
+  /** `bindings` counts those that have it as their source. */
+  readonly exchange: WithJson<ExchangeSpec> & { readonly bindings: number };
+  readonly queue: WithJson<AmqpQueueDescription>;
+  readonly binding: WithJson<BindingSpec>;
+}
+
+/** An existing topic and queue group, whose unfinished jobs become the messages of a queue. A stream has no group. */
+export interface AmqpQueueStorage {
+  readonly topic: string;
+  readonly group?: string | undefined;
+  /** Whether the topic is deleted with the queue. Default: false. */
+  readonly ownsTopic?: boolean | undefined;
+}
+
+/** By default, an object is in the virtual host `/` and durable, an exchange is `direct`, and a binding leads to a queue. */
+export interface AmqpDeclarations {
+  readonly vhost: VhostSpec;
+  readonly policy: Given<AmqpObjects["policy"], "name" | "pattern" | "definition">;
+  readonly exchange: Given<WithJson<ExchangeSpec>, "name">;
+  readonly queue: Given<Pick<AmqpObjects["queue"], "vhost" | "name" | "durable" | "arguments"> & { readonly attach: AmqpQueueStorage }, "name">;
+  readonly binding: Given<WithJson<BindingSpec>, "source" | "destination">;
+}
+
+/** The fields that identify an object. */
+export type AmqpNames = Pick<AmqpDeclarations, "vhost" | "binding"> &
+  Readonly<Record<"policy" | "exchange" | "queue", { readonly vhost?: string | undefined; readonly name: string }>>;

@@ -1,0 +1,233 @@
+import { authorshipIn, type WithAuthorship } from "../../../base/access/authors.js";
+import { QuireError } from "../../../base/errors.js";
+import { AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
+import { limits } from "../../../base/limits.js";
+import type { StatisticsPage } from "../../../client/admin/statistics-description.js";
+import type { CallLimits, Calls } from "../../../client/connection/calls.js";
+import type { ClientOptions } from "../../../client/options/connect-options.js";
+import { checkNames, checkNumber } from "../../../client/options/option-checks.js";
+import { plaintextError } from "../../../client/options/security-options.js";
+import { type ListedObjects, objectFrom, objectMessage } from "../../../wire/messages/amqp-messages.js";
+import type { Init } from "../../../wire/messages/messages.js";
+import type { UnaryMethod } from "../../../wire/method.js";
+import { amqpService, clusterService } from "../../../wire/services.js";
+import { amqpNotEnabled } from "../model/amqp-refusals.js";
+import { countOf, readDefinitions } from "../model/definitions-file.js";
+import { definitionsJson, lastingObjects, type ObjectLists } from "../model/definitions-json.js";
+import type { AmqpKind, AmqpObject } from "../model/descriptions.js";
+import type { ImportEntry, ImportOutcome } from "../model/import-entry.js";
+import { jsonOfTable, tableOfJson } from "../model/table-json.js";
+import type { FormerTtl } from "../model/topology.js";
+import type { AmqpDeclarations, AmqpNames, AmqpObjects, AmqpQueueStorage } from "./amqp-description.js";
+import { definitionsParts } from "./definitions-parts.js";
+
+export interface ListAmqpOptions extends CallLimits {
+  /** Default: all virtual hosts. */
+  readonly vhost?: string | undefined;
+  /** Only objects with this text in their name, in any case. */
+  readonly contains?: string | undefined;
+  /** Only the bindings of this exchange. */
+  readonly source?: string | undefined;
+}
+
+export interface AmqpPageOptions extends ListAmqpOptions {
+  /** `ready` puts the fullest queues first. Default: `name`. */
+  readonly order?: "name" | "ready" | undefined;
+  /** At most 1,000. Default: 100. */
+  readonly pageSize?: number | undefined;
+  /** `next` of the previous page. */
+  readonly after?: string | undefined;
+}
+
+export interface ImportDefinitionsOptions extends CallLimits {
+  /** The virtual host for the definitions of a single one. Of other definitions, only this virtual host and its users are imported. */
+  readonly vhost?: string | undefined;
+  /** Whether to report the outcomes without changing anything. */
+  readonly dryRun?: boolean | undefined;
+  readonly onProgress?: (done: number, total: number) => void;
+}
+
+interface ListDetails {
+  readonly withoutStatus?: boolean;
+  readonly withAuthors?: boolean;
+}
+
+/** @internal */
+type StoredObjects = { readonly [Kind in AmqpKind]: readonly (ObjectLists<ListedObjects["queue"]>[Kind][number] & WithAuthorship)[] };
+
+const LIMIT_NAMES = ["timeoutMs", "signal"];
+const LIST_NAMES = ["vhost", "contains", "source", ...LIMIT_NAMES];
+const PAGE_SIZE = { value: 100, min: 1, max: limits.pageSize };
+const NOT_FOUND = ["VHOST_NOT_FOUND", "EXCHANGE_NOT_FOUND", "QUEUE_NOT_FOUND", "POLICY_NOT_FOUND", "BINDING_NOT_FOUND"];
+
+/** The fields that a declaration may have, with their defaults. */
+const FIELDS: { readonly [Kind in AmqpKind]: Record<keyof AmqpDeclarations[Kind], unknown> } = {
+  vhost: { name: "", defaultQueueType: undefined },
+  policy: { vhost: "/", name: "", pattern: "", applyTo: "all", priority: 0, definition: {} },
+  exchange: { vhost: "/", name: "", type: "direct", durable: true, autoDelete: false, internal: false, arguments: {} },
+  queue: { vhost: "/", name: "", durable: true, arguments: {}, attach: undefined },
+  binding: { vhost: "/", source: "", destination: "", destinationType: "queue", routingKey: "", arguments: {} },
+};
+
+/** Administers the virtual hosts, policies, exchanges, queues and bindings of AMQP. `Quire.amqp` returns this object. */
+export class AmqpAdmin {
+  readonly #calls: Calls;
+  readonly #options: ClientOptions;
+
+  /** @internal */
+  constructor(calls: Calls, options: ClientOptions) {
+    this.#calls = calls;
+    this.#options = options;
+  }
+
+  /** Returns the objects that the user may describe, sorted by virtual host and name. @throws QuireError VHOST_NOT_FOUND */
+  async list<Kind extends AmqpKind>(kind: Kind, options: ListAmqpOptions = {}): Promise<AmqpObjects[Kind][]> {
+    checkNames("list", options, LIST_NAMES);
+    return (await this.#all(kind, options)).map(withJson<Kind>);
+  }
+
+  /** Like `list`, for one page. */
+  async page<Kind extends AmqpKind>(kind: Kind, options: AmqpPageOptions = {}): Promise<StatisticsPage<AmqpObjects[Kind]>> {
+    checkNames("page", options, ["order", "pageSize", "after", ...LIST_NAMES]);
+    const page = await this.#page(kind, { ...options, pageSize: checkNumber("pageSize", options.pageSize ?? PAGE_SIZE.value, PAGE_SIZE) });
+    return { ...page, items: page.items.map(withJson<Kind>) };
+  }
+
+  /** Creates an object unless an equal one exists, or replaces a policy. @throws QuireError PRECONDITION_FAILED, and VHOST_NOT_FOUND and the like */
+  async declare<Kind extends AmqpKind>(kind: Kind, declaration: AmqpDeclarations[Kind], callLimits: CallLimits = {}): Promise<void> {
+    await this.declareExactly(objectOf(kind, declaration), "attach" in declaration ? declaration.attach : undefined, callLimits);
+  }
+
+  /**
+   * Deletes an object with all that belongs to it, and returns the number of ready messages that a queue had.
+   *
+   * @throws QuireError PRECONDITION_FAILED for `ifUnused` and `ifEmpty`; QUEUE_NOT_FOUND and the like
+   */
+  async delete<Kind extends AmqpKind>(
+    kind: Kind,
+    name: AmqpNames[Kind],
+    options: CallLimits & { readonly ifUnused?: boolean; readonly ifEmpty?: boolean } = {},
+  ): Promise<number> {
+    checkNames("delete", options, ["ifUnused", "ifEmpty", ...LIMIT_NAMES]);
+    const request = { object: objectMessage(objectOf(kind, name)), ifUnused: options.ifUnused, ifEmpty: options.ifEmpty };
+    let mayBeDeleted = false;
+    try {
+      const answer = await this.#change(amqpService.DeleteAmqpObject, request, options, () => {
+        mayBeDeleted = true;
+      });
+      return answer.messages;
+    } catch (error) {
+      if (mayBeDeleted && error instanceof QuireError && NOT_FOUND.includes(error.reason)) return 0;
+      throw error;
+    }
+  }
+
+  /** Removes the ready messages of a queue, and returns their number. @throws QuireError QUEUE_NOT_FOUND */
+  async purge(queue: AmqpNames["queue"], callLimits: CallLimits = {}): Promise<number> {
+    checkNames("purge", queue, ["vhost", "name"]);
+    return (await this.#change(amqpService.PurgeAmqpQueue, { vhost: queue.vhost ?? "/", name: queue.name }, callLimits)).messages;
+  }
+
+  /**
+   * Creates the missing objects from RabbitMQ's definitions, and returns the outcome for each object. It changes no existing object, so it can be repeated.
+   *
+   * @param definitions the parsed JSON of `rabbitmqctl export_definitions`
+   * @throws QuireError INVALID_FIELD and ENCRYPTION_REQUIRED before any change
+   */
+  async importDefinitions(definitions: unknown, options: ImportDefinitionsOptions = {}): Promise<ImportEntry[]> {
+    checkNames("importDefinitions", options, ["vhost", "dryRun", "onProgress", ...LIMIT_NAMES]);
+    const file = readDefinitions(definitions, options.vhost);
+    if (!this.#options.maySendSecrets && file.users.some((user) => user.password !== "" || user.password_hash !== "")) throw plaintextError("a password hash");
+    const entries = new Map<string, ImportEntry>();
+    let done = 0;
+    for (const part of definitionsParts(file)) {
+      const answer = await this.#change(amqpService.ImportDefinitions, { json: part.json, dryRun: options.dryRun }, options);
+      for (const entry of answer.entries) {
+        // Later parts repeat the objects that they refer to.
+        const key = JSON.stringify([entry.kind, entry.vhost, entry.name]);
+        if (!entries.has(key)) entries.set(key, { ...entry, outcome: entry.outcome as ImportOutcome });
+      }
+      done += part.entries;
+      options.onProgress?.(done, countOf(file));
+    }
+    return [...entries.values()];
+  }
+
+  /** Returns the stored objects in the format of RabbitMQ's definitions, without users. @throws QuireError VHOST_NOT_FOUND */
+  async exportDefinitions(options: CallLimits & { readonly vhost?: string | undefined } = {}): Promise<Record<string, unknown>> {
+    checkNames("exportDefinitions", options, ["vhost", ...LIMIT_NAMES]);
+    return definitionsJson(await this.storedObjects(options), options.vhost);
+  }
+
+  /** Returns the objects that outlast their clients, with the exact types of their arguments. @internal */
+  async storedObjects(options: ListAmqpOptions & Pick<ListDetails, "withAuthors">): Promise<StoredObjects> {
+    // An object is listed before those that it refers to, so that they are not missing after a concurrent declaration.
+    const binding = await this.#all("binding", options);
+    const queue = await this.#all("queue", { ...options, withoutStatus: true });
+    const [exchange, policy] = await Promise.all([this.#all("exchange", options), this.#all("policy", options)]);
+    return lastingObjects({ binding, queue, exchange, policy, vhost: await this.#all("vhost", options) });
+  }
+
+  /** @internal */
+  async declareExactly(
+    object: AmqpObject,
+    attach: (AmqpQueueStorage & { readonly ttls?: readonly FormerTtl[] }) | undefined,
+    callLimits: CallLimits,
+    restored: WithAuthorship = {},
+  ): Promise<void> {
+    if (object.kind === "vhost" && (object.spec.defaultQueueType ?? "classic") !== "classic") await this.#checkQueueTypesEnabled(callLimits);
+    await this.#change(amqpService.DeclareAmqpObject, { object: objectMessage(object), ...(attach && { attach }), ...restored }, callLimits);
+  }
+
+  /** A broker of release 0.3.0 would ignore the default type. */
+  async #checkQueueTypesEnabled({ timeoutMs = this.#options.adminTimeoutMs, signal }: CallLimits): Promise<void> {
+    const { metadata } = await this.#calls.call(clusterService.GetMetadata, { pageSize: 1 }, { timeoutMs, ...(signal && { signal }) });
+    const level = Math.max(1, metadata?.featureLevel ?? 0);
+    if (level < AMQP_RULES_LEVEL) throw amqpNotEnabled(level, "a default queue type", AMQP_RULES_LEVEL);
+  }
+
+  async #all<Kind extends AmqpKind>(kind: Kind, options: ListAmqpOptions & ListDetails): Promise<ListedObjects[Kind][]> {
+    const items: ListedObjects[Kind][] = [];
+    let after: string | undefined;
+    do {
+      const page = await this.#page(kind, { ...options, pageSize: limits.pageSize, after });
+      items.push(...page.items);
+      after = page.next;
+    } while (after !== undefined);
+    return items;
+  }
+
+  async #page<Kind extends AmqpKind>(kind: Kind, options: AmqpPageOptions & ListDetails): Promise<StatisticsPage<ListedObjects[Kind]>> {
+    const { vhost, contains, source, order, withoutStatus, withAuthors, pageSize, after: pageToken } = options;
+    const request = { kind, vhost, contains, source, fullestFirst: order === "ready", withoutStatus, withAuthors, pageSize, pageToken };
+    const { objects, total, nextPageToken } = await this.#calls.callUpgraded(amqpService.ListAmqpObjects, request, options).catch(explainUnsupported);
+    return { items: objects.map((message) => ({ ...objectFrom(kind, message), ...authorshipIn(message) })), total, next: nextPageToken || undefined };
+  }
+
+  #change<Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+    given: CallLimits,
+    onOutcomeUnknown = () => {},
+  ): Promise<Response> {
+    const { timeoutMs = this.#options.adminTimeoutMs, signal } = given;
+    return this.#calls.callUpgraded(method, request, { timeoutMs, ...(signal && { signal }) }, onOutcomeUnknown).catch(explainUnsupported);
+  }
+}
+
+function objectOf(kind: AmqpKind, given: object): AmqpObject {
+  checkNames(`the ${kind}`, given, Object.keys(FIELDS[kind]));
+  const fields: Record<string, unknown> = { ...FIELDS[kind], ...Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)) };
+  return { kind, spec: { ...fields, ...("arguments" in fields && { arguments: tableOfJson(fields["arguments"] as object) }) } } as AmqpObject;
+}
+
+/** Leaves out the TTLs of a queue, which only backups need. */
+function withJson<Kind extends AmqpKind>(listed: ListedObjects[AmqpKind]): AmqpObjects[Kind] {
+  const { ttls: _, ...object } = { ttls: [], ...listed };
+  return ("arguments" in object ? { ...object, arguments: jsonOfTable(object.arguments) } : object) as AmqpObjects[Kind];
+}
+
+function explainUnsupported(error: unknown): never {
+  if (!(error instanceof QuireError) || error.reason !== "UNSUPPORTED") throw error;
+  throw new QuireError("UNSUPPORTED", "the brokers run a release without AMQP; upgrade them", { cause: error });
+}

@@ -1,0 +1,24 @@
+import { type Field, longField } from "../../../model/field-table.js";
+import type { AmqpMessage } from "../../../model/message.js";
+import { tableBytes } from "../../../model/table-codec.js";
+import { headerFrameBytes } from "../../codec/content-header.js";
+
+const OMITTED = "quire-omitted-headers";
+const OMITTED_BYTES = tableBytes([[OMITTED, longField(0)]]);
+
+/** Returns the message itself if its properties fit into a frame. Otherwise a copy lacks the largest headers, and states their number. */
+export function fitHeaders(message: AmqpMessage, frameMax: number): AmqpMessage {
+  const { properties } = message;
+  // Without a table, the properties fit into the smallest frame.
+  if (properties.headers === undefined || headerFrameBytes(properties) <= frameMax) return message;
+  const given = properties.headers.filter(([name]) => name !== OMITTED);
+  let room = frameMax - headerFrameBytes({ ...properties, headers: [] }) - OMITTED_BYTES;
+  const kept = new Set<number>();
+  for (const { at, bytes } of given.map((field, at) => ({ at, bytes: tableBytes([field]) })).sort((a, b) => a.bytes - b.bytes)) {
+    room -= bytes;
+    if (room < 0) break;
+    kept.add(at);
+  }
+  const headers: Field[] = [...given.filter((_, at) => kept.has(at)), [OMITTED, longField(given.length - kept.size)]];
+  return { ...message, properties: { ...properties, headers } };
+}

@@ -1,0 +1,82 @@
+/** Reads and writes the payload of a content header: the class, a weight of 0, the size of the body, a flag for each property, and the properties. */
+import type { FieldTable } from "../../model/field-table.js";
+import type { MessageProperties } from "../../model/message.js";
+import { byteLengthOf, writeShortText } from "../../model/short-text.js";
+import { tableBytes } from "../../model/table-codec.js";
+import { AmqpException } from "../reply-codes.js";
+import { FieldReader } from "./field-reader.js";
+import { FRAME_OVERHEAD_BYTES } from "./frames.js";
+import { METHODS } from "./methods.js";
+import { writeLonglong, writeSizedTable } from "./write-fields.js";
+
+const BASIC_CLASS = METHODS["basic.publish"].classId;
+const FLAGS_AT = 12;
+
+const DOMAINS = {
+  contentType: "shortstr",
+  contentEncoding: "shortstr",
+  headers: "table",
+  deliveryMode: "octet",
+  priority: "octet",
+  correlationId: "shortstr",
+  replyTo: "shortstr",
+  expiration: "shortstr",
+  messageId: "shortstr",
+  timestamp: "timestamp",
+  type: "shortstr",
+  userId: "shortstr",
+  appId: "shortstr",
+  clusterId: "shortstr",
+} as const satisfies Record<keyof MessageProperties, string>;
+
+const PROPERTIES = Object.entries(DOMAINS).map(([name, domain], at) => ({ name: name as keyof MessageProperties, domain, flag: 0x8000 >> at }));
+
+/** @throws AmqpException */
+export function readBodySize(header: Buffer): number {
+  const reader = new FieldReader(header, 0, header.length);
+  const classId = reader.short();
+  if (classId !== BASIC_CLASS) throw new AmqpException("UNEXPECTED_FRAME", `expected content header for class ${BASIC_CLASS}, got one for class ${classId}`);
+  reader.short();
+  return reader.longlong();
+}
+
+/** @throws AmqpException */
+export function readProperties(header: Buffer): MessageProperties {
+  const reader = new FieldReader(header, FLAGS_AT, header.length);
+  const properties: Record<string, unknown> = {};
+  const flags = reader.short();
+  for (const { name, domain, flag } of PROPERTIES) if ((flags & flag) !== 0) properties[name] = reader[domain]();
+  reader.end();
+  return properties;
+}
+
+/** Returns the size of the header's frame. With `shortstrBytesMax`, it returns an upper bound. */
+export function headerFrameBytes(properties: Readonly<MessageProperties>, bytesOfText = shortstrBytes): number {
+  let bytes = FRAME_OVERHEAD_BYTES + FLAGS_AT + 2;
+  for (const name in properties) {
+    const value = properties[name as keyof MessageProperties];
+    if (typeof value === "string") bytes += bytesOfText(value);
+    else if (typeof value === "object") bytes += 4 + tableBytes(value);
+    else if (value !== undefined) bytes += typeof value === "bigint" ? 8 : 1;
+  }
+  return bytes;
+}
+
+const shortstrBytes = (text: string): number => 1 + byteLengthOf(text);
+
+/** Returns the position after the header. */
+export function writeContentHeader(target: Buffer, start: number, properties: Readonly<MessageProperties>, bodySize: number): number {
+  let at = writeLonglong(target, target.writeUInt32BE(BASIC_CLASS << 16, start), bodySize) + 2;
+  let flags = 0;
+  for (const { name, domain, flag } of PROPERTIES) {
+    const value = properties[name];
+    if (value === undefined) continue;
+    flags |= flag;
+    if (domain === "shortstr") at = writeShortText(target, at, value as string);
+    else if (domain === "octet") at = target.writeUInt8(value as number, at);
+    else if (domain === "table") at = writeSizedTable(target, at, value as FieldTable);
+    else at = target.writeBigUInt64BE(value as bigint, at);
+  }
+  target.writeUInt16BE(flags, start + FLAGS_AT);
+  return at;
+}

@@ -1,0 +1,55 @@
+import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
+import type { ListenerLimits } from "../../../../server/listener/listener-limits.js";
+import type { InputMemory } from "./input-memory.js";
+import type { Output } from "./output.js";
+
+export interface Observed {
+  /** `closed`: the broker has sent its last method. */
+  readonly state: "opening" | "open" | "closing" | "closed";
+  readonly isReading: boolean;
+  readonly hasTooMuchUnsent: boolean;
+}
+
+/** Sends heartbeats, and finds a client that is dead or too slow. An open connection without heartbeats may be idle for ever. */
+export class Liveness {
+  /** 0 if the client wants none. */
+  heartbeatMs = 0;
+  /** The time without input. */
+  silentMs = 0;
+  readonly #output: Output;
+  readonly #memory: InputMemory;
+  #openingMs = 0;
+  #closedMs = 0;
+
+  constructor(output: Output, memory: InputMemory) {
+    this.#output = output;
+    this.#memory = memory;
+  }
+
+  /** Returns the reason if the connection must be closed. */
+  inspect(elapsedMs: number, limits: ListenerLimits, observed: Observed): ConnectionRefusal | undefined {
+    const [output, memory] = [this.#output, this.#memory];
+    const { state, isReading } = observed;
+    if (state === "opening") this.#openingMs += elapsedMs;
+    if (state === "closed") this.#closedMs += elapsedMs;
+    this.silentMs = isReading ? this.silentMs + elapsedMs : 0;
+    memory.neededMs = memory.isInTheWay ? memory.neededMs + elapsedMs : 0;
+    output.stalledMs = output.unsentBytes > 0 ? output.stalledMs + elapsedMs : 0;
+    output.quietMs += elapsedMs;
+    if (this.heartbeatMs > 0 && output.quietMs >= this.heartbeatMs / 2 && output.stalledMs === 0) output.heartbeat();
+    const problem = this.#problem(limits, observed);
+    return problem === undefined ? undefined : new ConnectionRefusal("too_slow", problem);
+  }
+
+  #problem({ loginMs, idleMs, requestMs, stalledMs }: ListenerLimits, { isReading, hasTooMuchUnsent }: Observed): string | undefined {
+    const { heartbeatMs, silentMs } = this;
+    const { neededMs } = this.#memory;
+    const unreadMsMax = hasTooMuchUnsent ? stalledMs : idleMs;
+    if (this.#openingMs > loginMs) return `the client did not open a virtual host within ${loginMs} ms`;
+    if (this.#closedMs > stalledMs) return `the client did not finish closing within ${stalledMs} ms`;
+    if (heartbeatMs > 0 && silentMs > 2 * heartbeatMs) return `the client has missed two heartbeats of ${heartbeatMs / 1_000} s`;
+    if (this.#output.stalledMs > unreadMsMax) return `the client has not read for ${unreadMsMax} ms`;
+    const neededMsMax = silentMs > stalledMs || !isReading ? stalledMs : requestMs;
+    return neededMs > neededMsMax ? `a message has held memory that other clients need for ${neededMsMax} ms` : undefined;
+  }
+}

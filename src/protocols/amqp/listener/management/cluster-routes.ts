@@ -1,0 +1,149 @@
+/** The overview, health checks, connections and consumers. */
+import type { Permission } from "../../../../base/access/access.js";
+import { portOf, splitAddress } from "../../../../base/address.js";
+import { sumOf } from "../../../../base/algorithms/sum-of.js";
+import type { ConnectionDescription, ConnectionSelection } from "../../../../base/connections/connection-description.js";
+import { connectionNotFound } from "../../../../base/connections/connection-id.js";
+import { type ConnectionPlace, placeOf } from "../../../../base/connections/connection-query.js";
+import { audited } from "../../../../server/routing/audited.js";
+import { closeConnection, listConnections } from "../../../../server/routing/connections.js";
+import { onQueue, onVhost } from "../../model/amqp-permissions.js";
+import type { AmqpQueueStatus } from "../../model/descriptions.js";
+import { describeQueues } from "../../service/definitions/describe-queues.js";
+import { listObjects } from "../../service/definitions/list-objects.js";
+import type { ListedConsumer } from "../../service/listed-consumers.js";
+import { type Answer, NO_CONTENT, ok } from "./http-problem.js";
+import { listed, listedByName, withColumns } from "./list-query.js";
+import { type ApiRequest, nodeName, type Routes } from "./route.js";
+
+const DESCRIBE_CLUSTER: Permission = { operation: "describe", resource: "cluster", name: "" };
+export const ALTER_CLUSTER: Permission = { operation: "alter", resource: "cluster", name: "" };
+const PAGE = 1_000;
+const HEALTHY = ok({ status: "ok" });
+
+export const clusterRoutes: Routes = {
+  "GET overview": overview,
+  "GET cluster-name": ({ routing }) => ok({ name: routing.view.clusterId }),
+  "GET whoami": (request) =>
+    ok({ name: request.user, tags: [may(request, ALTER_CLUSTER) ? "administrator" : may(request, DESCRIBE_CLUSTER) ? "monitoring" : "management"] }),
+
+  "GET health/checks/alarms": (request) => checkDisks(request, undefined),
+  "GET health/checks/local-alarms": (request) => checkDisks(request, request.routing.view.self),
+  "GET health/checks/virtual-hosts": checkServing,
+  "GET health/checks/is-in-service": checkServing,
+  "GET health/checks/ready-to-serve-clients": checkServing,
+  "GET aliveness-test/:vhost": checkServing,
+  "GET health/checks/port-listener/:name": ({ ports, at }) =>
+    ports.some(({ listen }) => String(portOf(listen)) === at.name) ? HEALTHY : failed("No active listener", { missing: Number(at.name) }),
+  "GET health/checks/protocol-listener/:name"(request) {
+    const protocols = listenersOf(request).map(({ protocol }) => protocol);
+    const missing = request.at.name.split(",").filter((name) => !protocols.includes(name.toLowerCase().replace(/^amqp.*9.?1$/, "amqp")));
+    return missing.length === 0 ? HEALTHY : failed("No active listener", { missing, protocols });
+  },
+
+  "GET connections": async (request) => listedByName((await amqpConnections(request)).map(connectionJson), request),
+  "GET connections/:name": async (request) => withColumns(connectionJson(await existingConnection(request)), request.query),
+  async "DELETE connections/:name"(request) {
+    const { routing, connections, call } = request;
+    await call.require([ALTER_CLUSTER]);
+    const { id, protocol, address, user, clientId } = await existingConnection(request);
+    await audited(call, { id, protocol, address, user, clientId }, () => closeConnection({ ...routing, connections }, id, call));
+    return NO_CONTENT;
+  },
+  "GET consumers/:vhost?": listConsumers,
+};
+
+const may = ({ call }: ApiRequest, permission: Permission): boolean => call.permissions?.allows(permission) ?? true;
+
+/** Counts only what the user may see. */
+async function overview(request: ApiRequest): Promise<Answer> {
+  const { routing, statistics, about, call, query } = request;
+  const counting = may(request, DESCRIBE_CLUSTER) ? connectionsPage(request, {}, undefined, 1) : undefined;
+  const [queues, connections] = await Promise.all([describeQueues(routing, statistics, {}, call), counting]);
+  const total = (field: keyof AmqpQueueStatus): number => sumOf(queues, (queue) => queue[field] ?? 0);
+  const [ready, unacknowledged] = [total("ready"), total("unacknowledged")];
+  const exchanges = listObjects(routing, "exchange", undefined, call).length;
+  const json = {
+    ...{ product_name: about.product, product_version: about.release, rabbitmq_version: about.version, management_version: about.version },
+    ...{ cluster_name: routing.view.clusterId, node: nodeName(routing.view.self), listeners: listenersOf(request) },
+    queue_totals: { messages: ready + unacknowledged, messages_ready: ready, messages_unacknowledged: unacknowledged },
+    object_totals: { connections: connections?.total, consumers: total("consumers"), exchanges, queues: queues.length },
+    message_stats: {
+      publish_details: { rate: total("publishedPerSecond") },
+      deliver_get_details: { rate: total("deliveredPerSecond") },
+      ack_details: { rate: total("acknowledgedPerSecond") },
+    },
+  };
+  return withColumns(json, query);
+}
+
+const listenersOf = ({ routing, ports }: ApiRequest) =>
+  ports.map(({ name, listen }) => ({ node: nodeName(routing.view.self), protocol: name, ip_address: splitAddress(listen).host, port: portOf(listen) }));
+
+const failed = (reason: string, details: object = {}): Answer => ({ status: 503, json: { status: "failed", reason, ...details } });
+
+function checkServing({ routing: { view } }: ApiRequest): Answer {
+  return view.controller === undefined ? failed("this broker has no controller: it is cut off, or the cluster has no quorum") : HEALTHY;
+}
+
+/** A full disk is the only alarm. */
+async function checkDisks({ statistics }: ApiRequest, only: number | undefined): Promise<Answer> {
+  const { problems } = await statistics.cluster();
+  const full = problems.flatMap(({ kind, nodeId }) => (kind === "DISK_FULL" && nodeId !== undefined && nodeId === (only ?? nodeId) ? nodeId : []));
+  return full.length === 0 ? HEALTHY : failed("a disk is full", { alarms: full.map((nodeId) => ({ node: nodeName(nodeId), resource: "disk" })) });
+}
+
+const connectionsPage = ({ routing, connections, call }: ApiRequest, selection: ConnectionSelection, after: ConnectionPlace | undefined, countMax: number) =>
+  listConnections({ ...routing, connections }, { selection: { ...selection, protocol: "amqp" }, order: "age", after, countMax }, call);
+
+async function amqpConnections(request: ApiRequest, selection: ConnectionSelection = {}): Promise<ConnectionDescription[]> {
+  await request.call.require([DESCRIBE_CLUSTER]);
+  const all: ConnectionDescription[] = [];
+  for (;;) {
+    const last = all.at(-1);
+    const { connections, hasMore } = await connectionsPage(request, selection, last && placeOf("age", last), PAGE);
+    all.push(...connections);
+    if (!hasMore || connections.length === 0) return all;
+  }
+}
+
+async function existingConnection(request: ApiRequest): Promise<ConnectionDescription> {
+  const [connection] = await amqpConnections(request, { id: request.at.name });
+  if (connection === undefined) throw connectionNotFound(request.at.name);
+  return connection;
+}
+
+/** The name is the id of `quire connection list`. */
+function connectionJson({ id, nodeId, address, tls, user = "guest", clientId, openedMs, bytesIn, bytesOut }: ConnectionDescription) {
+  const { host, port } = splitAddress(address);
+  return {
+    ...{ name: id, node: nodeName(nodeId), protocol: "AMQP 0-9-1", user, ssl: tls, connected_at: openedMs, peer_host: host, peer_port: port },
+    ...{ recv_oct_details: { rate: bytesIn }, send_oct_details: { rate: bytesOut } },
+    client_properties: clientId === "" ? {} : { connection_name: clientId },
+  };
+}
+
+/** The addresses and users of other clients are facts about the cluster, like its connections. */
+async function listConsumers(request: ApiRequest): Promise<Answer> {
+  const { routing, vhost, call, query } = request;
+  await call.require([DESCRIBE_CLUSTER]);
+  const isVisible = ({ queue }: ListedConsumer): boolean => may(request, onVhost("describe", queue.vhost)) && may(request, onQueue("describe", queue));
+  return listed((await routing.amqp.temporary.listConsumers(vhost, call)).filter(isVisible).map(consumerJson), query);
+}
+
+/** Only the leader of a queue knows which single consumer is active, so all count as active. */
+function consumerJson({ queue, tag, noAck, exclusive, prefetch, timeoutMs, arguments: table, nodeId, address, channel, user }: ListedConsumer) {
+  const { host, port } = splitAddress(address);
+  return {
+    ...{ queue, consumer_tag: tag, ack_required: !noAck, exclusive, prefetch_count: prefetch, consumer_timeout: timeoutMs, arguments: table, active: true },
+    channel_details: {
+      name: `${address} (${channel})`,
+      number: channel,
+      connection_name: address,
+      node: nodeName(nodeId),
+      peer_host: host,
+      peer_port: port,
+      user,
+    },
+  };
+}

@@ -1,0 +1,101 @@
+import { createServer } from "node:http";
+import type { Listener, ListenerParts } from "../../../../server/listener/listener.js";
+import type { SessionLogin } from "../../../../server/listener/session-login.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
+import { onVhost } from "../../model/amqp-permissions.js";
+import { vhostNotFound } from "../../model/amqp-refusals.js";
+import { logInAs } from "../connection/log-in.js";
+import { checkHost, checkNotFromPage } from "./browser-rules.js";
+import { ALTER_CLUSTER, clusterRoutes } from "./cluster-routes.js";
+import { HttpConnection, type HttpRequest } from "./http-connection.js";
+import { type Answer, HttpProblem } from "./http-problem.js";
+import { messageRoutes } from "./message-routes.js";
+import { queueRoutes } from "./queue-routes.js";
+import { readJson } from "./read-json.js";
+import { findRoute, type ManagedBroker, type Routes, shortText } from "./route.js";
+import { topologyRoutes } from "./topology-routes.js";
+
+const LOGIN_MESSAGES = {
+  credentialsRequired: "this broker requires a login; send a user and a password with basic authentication",
+  encryptionRequired: "the client has sent its password without TLS; use https://, or set auth.allowPlaintext if the network encrypts",
+};
+
+const ROUTES: Routes = { ...clusterRoutes, ...queueRoutes, ...topologyRoutes, ...messageRoutes };
+
+export interface ManagementOptions extends ManagedBroker, Pick<ListenerParts, "port" | "sockets"> {
+  /** The host names under which requests without a login may reach this broker, in lower case. */
+  readonly hosts: readonly string[];
+}
+
+/** Serves a part of RabbitMQ's management API. Node only parses the requests: the connections belong to `sockets`, like those of AMQP. */
+export function createManagementListener(options: ManagementOptions): Listener {
+  const api = new ManagementApi(options);
+  const connections = new WeakMap<object, HttpConnection>();
+  const parser = createServer({ maxHeaderSize: amqpLimits.managementHeadBytes });
+  for (const event of ["request", "checkContinue"]) {
+    parser.on(event, (request, response) => connections.get(request.socket)?.serve(request, response, (each) => api.answer(each)));
+  }
+  return options.sockets.serve(options.port, {
+    messages: LOGIN_MESSAGES,
+    accept(accepted) {
+      const connection = new HttpConnection(accepted, options.sockets.budget);
+      connections.set(accepted.socket, connection);
+      parser.emit("connection", accepted.socket);
+      accepted.socket.resume();
+      return connection;
+    },
+  });
+}
+
+class ManagementApi {
+  readonly #options: ManagementOptions;
+  #running = 0;
+
+  constructor(options: ManagementOptions) {
+    this.#options = options;
+  }
+
+  async answer({ method = "", url = "", headers, session, body: readBody }: HttpRequest): Promise<Answer> {
+    const { routing, hosts } = this.#options;
+    const { topology } = routing.amqp;
+    checkNotFromPage(headers);
+    const user = await logIn(session.login, headers.authorization);
+    if (session.login.isAnonymous) checkHost(headers, hosts);
+    const { name: route, handle, parameters, query } = findRoute(ROUTES, method, url);
+    for (const [name, value] of Object.entries(parameters)) if (name !== "key") shortText(`the ${name} in the path`, value);
+    const isImport = route.startsWith("POST definitions");
+    const timeoutMs = isImport ? amqpLimits.managementImportMs : amqpLimits.requestMs;
+    const call = session.call(route, { clientId: "", timeoutMs });
+    await call.turn({ requestsPerSecond: 1 });
+    const { vhost, name = "" } = parameters;
+    if (vhost !== undefined) await call.require([onVhost("describe", vhost)]);
+    if (isImport) await call.require([ALTER_CLUSTER]);
+    const valuesMax = isImport ? Number.POSITIVE_INFINITY : amqpLimits.managementBodyValues;
+    const body = method === "PUT" || method === "POST" ? readJson(await readBody(), valuesMax) : {};
+    await topology.catchUpIfPossible(call);
+    if (vhost !== undefined && !topology.hasVhost(vhost)) throw vhostNotFound(vhost);
+    const at = { vhost: vhost ?? "", name };
+    return await this.#limited(() => handle({ ...this.#options, call, connection: undefined, user, vhost, at, parameters, query, body }));
+  }
+
+  async #limited(run: () => Answer | Promise<Answer>): Promise<Answer> {
+    const { managementRequests: max } = amqpLimits;
+    if (this.#running >= max) throw new HttpProblem(503, `this broker is answering ${max} requests, which is the limit; try again`);
+    this.#running += 1;
+    try {
+      return await run();
+    } finally {
+      this.#running -= 1;
+    }
+  }
+}
+
+/** Returns the name of the user. A token may take the place of the password. */
+async function logIn(login: SessionLogin, authorization: string | undefined): Promise<string> {
+  if (authorization === undefined) return await logInAs(login, undefined, "");
+  const [, scheme = "", secret = ""] = /^(basic|bearer) +(\S+)$/i.exec(authorization) ?? [];
+  if (scheme.toLowerCase() === "bearer") return await logInAs(login, { user: "", password: secret }, "");
+  const [user = "", ...password] = Buffer.from(secret, "base64").toString().split(":");
+  if (password.length === 0) throw new HttpProblem(401, "the header Authorization is neither Basic with a user and a password, nor Bearer");
+  return await logInAs(login, { user, password: password.join(":") }, "");
+}

@@ -1,0 +1,83 @@
+import { audited } from "../../../../server/routing/audited.js";
+import { onQueue } from "../../model/amqp-permissions.js";
+import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
+import { queueJson } from "../../model/definitions-json.js";
+import type { AmqpQueueDescription } from "../../model/descriptions.js";
+import { tableOfJson } from "../../model/table-json.js";
+import { describeQueues, queueDescriber } from "../../service/definitions/describe-queues.js";
+import { listObjects } from "../../service/definitions/list-objects.js";
+import { type Answer, declared, NO_CONTENT } from "./http-problem.js";
+import { listed, nameFilterOf, withColumns } from "./list-query.js";
+import { type ApiRequest, entryOf, nodeName, type Routes } from "./route.js";
+
+export const queueRoutes: Routes = {
+  "GET queues/detailed": listQueues,
+  "GET queues/:vhost?": listQueues,
+
+  /** Counts at the leader, because autoscalers act on the answer. */
+  async "GET queues/:vhost/:name"(request) {
+    const { routing, statistics, at, call, query } = request;
+    const queue = await routing.amqp.topology.useQueue(at, "describe", request);
+    const [counts, describe] = await Promise.all([queue.count(call), queueDescriber(routing, statistics, [queue], call)]);
+    if (routing.amqp.topology.queue(at) === undefined) throw amqpQueueNotFound(at);
+    return withColumns(statusJson({ ...describe(queue), ...counts }), query);
+  },
+
+  async "PUT queues/:vhost/:name"(request) {
+    const { routing, at, body } = request;
+    const { durable, auto_delete: autoDelete, arguments: table } = entryOf("queues", { ...body, ...at });
+    const existed = routing.amqp.topology.queue(at) !== undefined;
+    await routing.amqp.topology.declareQueue({ ...at, durable, autoDelete, exclusive: false, arguments: tableOfJson(table) }, request);
+    return declared(existed);
+  },
+
+  async "DELETE queues/:vhost/:name"(request) {
+    const { routing, at, call, query } = request;
+    await call.require([onQueue("delete", at)]);
+    await routing.amqp.topology.useQueue(at, "describe", request);
+    await routing.amqp.topology.deleteQueue(at, { ifUnused: query.get("if-unused") === "true", ifEmpty: query.get("if-empty") === "true" }, request);
+    return NO_CONTENT;
+  },
+
+  async "DELETE queues/:vhost/:name/contents"(request) {
+    const { routing, at, call } = request;
+    const queue = await routing.amqp.topology.useQueue(at, "read", request);
+    await audited(call, at, () => queue.purge(call));
+    return NO_CONTENT;
+  },
+};
+
+async function listQueues(request: ApiRequest): Promise<Answer> {
+  const { routing, statistics, vhost, call, query } = request;
+  const names = () => listObjects(routing, "queue", vhost, call).map(({ spec }) => spec.name);
+  const matches = await nameFilterOf(request, names);
+  const numbers = query.get("disable_stats") === "true" && query.get("enable_queue_totals") !== "true" ? undefined : statistics;
+  const queues = await describeQueues(routing, numbers, { vhost, ...(matches && { matches }) }, call);
+  return listed(queues.map(statusJson), query, matches && query.has("page") ? names().length : undefined);
+}
+
+const rate = (perSecond: number | undefined) => (perSecond === undefined ? undefined : { rate: perSecond });
+
+/** Like RabbitMQ, leaves out the numbers that are unknown. */
+function statusJson(queue: AmqpQueueDescription) {
+  const { type, exclusive, policy, nodeId, ready, unacknowledged = 0, consumers } = queue;
+  const known = (count: number): number | undefined => (ready === undefined ? undefined : count);
+  // A literal that begins with a spread would cost a hidden class for each queue.
+  return {
+    type,
+    ...queueJson(queue),
+    exclusive,
+    policy,
+    consumers,
+    state: nodeId === undefined ? undefined : "running",
+    node: nodeId === undefined ? undefined : nodeName(nodeId),
+    messages: known((ready ?? 0) + unacknowledged),
+    messages_ready: ready,
+    messages_unacknowledged: known(unacknowledged),
+    message_stats: {
+      publish_details: rate(queue.publishedPerSecond),
+      deliver_get_details: rate(queue.deliveredPerSecond),
+      ack_details: rate(queue.acknowledgedPerSecond),
+    },
+  };
+}

@@ -1,0 +1,102 @@
+/** The input of a route, and the matching of paths to routes. */
+
+import { shown } from "../../../../base/shown.js";
+import type { ListenerPort } from "../../../../server/listener/listener.js";
+import type { LocalConnections } from "../../../../server/routing/connections.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { Statistics } from "../../../../server/statistics/statistics.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
+import { type FileEntry, type ListName, readDefinitions } from "../../model/definitions-file.js";
+import type { AmqpName } from "../../model/topology.js";
+import type { TopologyCall } from "../../service/topology-port.js";
+import { type Answer, badRequest, HttpProblem, notFound } from "./http-problem.js";
+
+export interface ManagedBroker {
+  readonly routing: Routing;
+  readonly statistics: Pick<Statistics, "cluster">;
+  readonly connections: LocalConnections;
+  /** The ports of AMQP and of this API. */
+  readonly ports: readonly Pick<ListenerPort, "name" | "listen">[];
+  /** `version` is the one that AMQP clients see, and `release` that of Quire. */
+  readonly about: { readonly product: string; readonly version: string; readonly release: string };
+}
+
+export interface ApiRequest extends ManagedBroker, TopologyCall {
+  readonly user: string;
+  /** Undefined if the path has none. The caller may describe it. */
+  readonly vhost: string | undefined;
+  /** The parameters `:vhost` and `:name`. */
+  readonly at: AmqpName;
+  readonly parameters: Readonly<Record<string, string>>;
+  readonly query: URLSearchParams;
+  readonly body: Readonly<Record<string, unknown>>;
+}
+
+/** By method and path, such as `GET queues/:vhost/:name`. The first match counts. A final `?` makes the last parameter optional. */
+export type Routes = Readonly<Record<string, (request: ApiRequest) => Answer | Promise<Answer>>>;
+
+export interface FoundRoute {
+  readonly name: string;
+  readonly handle: Routes[string];
+  readonly parameters: Readonly<Record<string, string>>;
+  readonly query: URLSearchParams;
+}
+
+/** Does not resolve `.` and `..`, which are valid names. @throws HttpProblem */
+export function findRoute(routes: Routes, method: string, url: string): FoundRoute {
+  const [path = "", ...search] = url.split("?");
+  const [root, api, ...segments] = path.replace(/\/$/, "").split("/").map(decoded);
+  let isKnownPath = false;
+  for (const [name, handle] of root === "" && api === "api" ? Object.entries(routes) : []) {
+    const [verb, pattern = ""] = name.split(" ");
+    const parameters = match(pattern.split("/"), segments);
+    if (parameters === undefined) continue;
+    if (verb === (method === "HEAD" ? "GET" : method)) return { name, handle, parameters, query: new URLSearchParams(search.join("?")) };
+    isKnownPath = true;
+  }
+  const problem = `Quire does not serve ${method} ${shown(path)}; its manual lists the served part of RabbitMQ's management API`;
+  throw isKnownPath ? new HttpProblem(405, problem) : notFound(problem);
+}
+
+function match(pattern: readonly string[], segments: readonly string[]): Record<string, string> | undefined {
+  const parameters: Record<string, string> = {};
+  if (segments.length !== pattern.length && !(segments.length === pattern.length - 1 && pattern.at(-1)?.endsWith("?"))) return undefined;
+  for (const [at, segment] of segments.entries()) {
+    const part = pattern[at] as string;
+    if (segment === "") return undefined;
+    if (part.startsWith(":")) parameters[part.slice(1).replace("?", "")] = segment;
+    else if (part !== segment) return undefined;
+  }
+  return parameters;
+}
+
+function decoded(segment: string): string {
+  try {
+    return decodeURIComponent(segment);
+  } catch {
+    throw badRequest(`${shown(segment)} in the path is not percent-encoded UTF-8`);
+  }
+}
+
+/** Reads the object in a request's body, which has the fields of its entry in a file of definitions. @throws QuireError INVALID_FIELD */
+export const entryOf = <List extends ListName>(list: List, json: object): FileEntry<List> => readDefinitions({ [list]: [json] })[list][0] as FileEntry<List>;
+
+export function shortText(field: string, value: unknown): string {
+  if (typeof value === "string" && Buffer.byteLength(value) <= amqpLimits.nameBytes) return value;
+  throw badRequest(`${field} must be a text of at most ${amqpLimits.nameBytes} bytes`);
+}
+
+/** rabbitmqadmin sends numbers as texts. */
+export function wholeNumber(field: string, value: unknown, min: number, max: number): number {
+  const number = typeof value === "string" && value !== "" ? Number(value) : value;
+  if (typeof number === "number" && Number.isInteger(number) && number >= min && number <= max) return number;
+  throw badRequest(`${field} must be a whole number from ${min} to ${max}`);
+}
+
+export function oneOf<const Choice extends string>(field: string, value: unknown, choices: readonly Choice[]): Choice {
+  const choice = choices.find((each) => each === value);
+  if (choice === undefined) throw badRequest(`${field} must be one of ${choices.join(", ")}`);
+  return choice;
+}
+
+export const nodeName = (nodeId: number): string => `quire@broker-${nodeId}`;

@@ -1,0 +1,34 @@
+/** The refusals of AMQP requests. Their texts begin like those of RabbitMQ, because some clients search them. */
+import { QuireError } from "../../../base/errors.js";
+import { AMQP_LEVEL } from "../../../base/feature-level.js";
+import type { AmqpName } from "./topology.js";
+
+export const describeObject = (kind: "queue" | "exchange" | "policy", { vhost, name }: AmqpName): string => `${kind} '${name}' in vhost '${vhost}'`;
+
+const detailsOf = ({ vhost, name }: AmqpName) => ({ details: { vhost, name } });
+
+export const amqpNotEnabled = (featureLevel: number, feature = "AMQP", needed = AMQP_LEVEL): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `${feature} needs feature level ${needed}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: needed } },
+  );
+
+export const vhostNotFound = (vhost: string): QuireError => new QuireError("VHOST_NOT_FOUND", `vhost ${vhost} not found`, { details: { vhost } });
+
+export const exchangeNotFound = (at: AmqpName): QuireError => new QuireError("EXCHANGE_NOT_FOUND", `no ${describeObject("exchange", at)}`, detailsOf(at));
+
+export const amqpQueueNotFound = (at: AmqpName): QuireError => new QuireError("QUEUE_NOT_FOUND", `no ${describeObject("queue", at)}`, detailsOf(at));
+
+export const queueLocked = (at: AmqpName): QuireError =>
+  new QuireError("QUEUE_LOCKED", `cannot obtain exclusive access to locked ${describeObject("queue", at)}; it belongs to another connection`, detailsOf(at));
+
+export const exclusiveConsumer = (at: AmqpName): QuireError =>
+  new QuireError("EXCLUSIVE_CONSUMER", `${describeObject("queue", at)} in exclusive use`, detailsOf(at));
+
+export const queueFull = (at: AmqpName, limit: string): QuireError =>
+  new QuireError("QUEUE_FULL", `${describeObject("queue", at)} has reached ${limit}; consume from it, or raise the limit`, {
+    details: { vhost: at.vhost, name: at.name, limit },
+  });
+
+export const preconditionFailed = (message: string, at?: AmqpName): QuireError => new QuireError("PRECONDITION_FAILED", message, at && detailsOf(at));

@@ -1,0 +1,57 @@
+/** The general calls that would break an AMQP queue through its topic or its group. They are refused for every user. */
+import type { QuireError } from "../../../base/errors.js";
+import { isSameFilter, normalFilter } from "../../../base/filters/filter.js";
+import type { QueueSettings } from "../../../base/queues/queue-settings.js";
+import { shellWord } from "../../../base/text/shell-word.js";
+import { describeObject, preconditionFailed } from "./amqp-refusals.js";
+import type { AmqpName, ServedQueue } from "./topology.js";
+
+interface TopicShape {
+  readonly partitions?: number | undefined;
+  readonly settings?: { readonly cleanup?: string | undefined; readonly flush?: string | undefined } | undefined;
+}
+
+const ADOPT = "for that, create an ordinary topic, and declare a queue with the argument x-quire-topic";
+
+export const amqpQueueCommand = (verb: "delete" | "purge", { vhost, name }: AmqpName): string =>
+  `quire amqp queue ${verb} ${shellWord(name)}${vhost === "/" ? "" : ` --vhost ${shellWord(vhost)}`}`;
+
+/** @param part such as `topic orders` */
+export const servesQueue = (part: string, queue: AmqpName): string => `${part} serves the AMQP ${describeObject("queue", queue)}`;
+
+export const partInUse = (part: string, queue: AmqpName): QuireError =>
+  preconditionFailed(
+    `${servesQueue(part, queue)}, whose messages and bindings would be lost; delete that queue with: ${amqpQueueCommand("delete", queue)}`,
+    queue,
+  );
+
+/** Only changes count, so that a topic with such a setting from an earlier release can still be updated. @throws QuireError PRECONDITION_FAILED */
+export function checkOwnedTopicChange(owner: AmqpName | undefined, topic: TopicShape & { readonly name: string }, change: TopicShape): void {
+  const promise = brokenPromise(topic, change);
+  if (owner !== undefined && promise !== undefined) throw preconditionFailed(`${servesQueue(`topic ${topic.name}`, owner)}, ${promise}; ${ADOPT}`, owner);
+}
+
+function brokenPromise(before: TopicShape, { partitions = 0, settings: { cleanup = "delete", flush } = {} }: TopicShape): string | undefined {
+  if (partitions > (before.partitions ?? 1)) return `whose order and limits do not hold across ${partitions} partitions`;
+  if (cleanup !== "delete" && cleanup !== before.settings?.cleanup) return `whose messages lack the keys that the cleanup ${cleanup} needs`;
+  if (flush === "interval" && flush !== before.settings?.flush) return "whose confirmed messages could be lost with the flush interval";
+  return undefined;
+}
+
+/** Returns the setting by which a change lets a group drop more jobs. */
+export function droppingSetting(before: QueueSettings, { filter: given, abandonAfterMs = 0 }: Partial<QueueSettings>): string | undefined {
+  const filter = normalFilter(given);
+  if (filter !== undefined && !isSameFilter(filter, before.filter)) return "a filter";
+  return abandonAfterMs > 0 && abandonAfterMs < (before.abandonAfterMs || Number.POSITIVE_INFINITY) ? "abandonAfterMs" : undefined;
+}
+
+/** An adopted topic keeps the records that its queue skips, so its group may have these settings. @throws QuireError PRECONDITION_FAILED */
+export function checkOwnedGroupChange(
+  { name, amqp, settings }: { readonly name: string; readonly amqp?: ServedQueue; readonly settings: QueueSettings },
+  change: Partial<QueueSettings>,
+): void {
+  const setting = droppingSetting(settings, change);
+  if (amqp?.ownsTopic !== true || setting === undefined) return;
+  const remedy = "select messages with bindings, or let them expire with: quire amqp policy set";
+  throw preconditionFailed(`${servesQueue(`queue group ${name}`, amqp)}, which would lose confirmed messages with ${setting}; ${remedy}`, amqp);
+}

@@ -1,0 +1,44 @@
+import { sumOf } from "../../../base/algorithms/sum-of.js";
+import type { Metrics } from "../../../base/ports.js";
+import type { Routing } from "../../../server/routing/routing.js";
+import type { QueueGroupReport } from "../../../server/statistics/broker-report.js";
+import type { MeasuredQueue } from "../../../server/statistics/queue-meter.js";
+import { isBuiltIn } from "../model/descriptions.js";
+
+const STATES: Readonly<Record<string, (report: QueueGroupReport) => number>> = {
+  ready: ({ waiting, retrying }) => waiting + retrying,
+  unacknowledged: ({ running }) => running,
+  delayed: ({ delayed }) => delayed,
+};
+
+/** Registers the metrics of AMQP's objects. If a metric has too many series, the first ones are kept, so the fullest queues come first. */
+export function addAmqpMetrics(metrics: Metrics, { view, amqp }: Routing, measured: () => readonly MeasuredQueue[]): void {
+  metrics.gauge("quire_amqp_objects", (each) => {
+    if (view.amqp.version === 0 && amqp.temporary.list("/").length === 0) return;
+    const vhosts = view.amqp.vhosts();
+    const total = (list: (vhost: string) => readonly unknown[]): number => sumOf(vhosts, (vhost) => list(vhost).length);
+    const counts = {
+      vhost: vhosts.length,
+      policy: total((vhost) => view.amqp.policies(vhost)),
+      exchange: total((vhost) => view.amqp.exchanges(vhost).filter((exchange) => !isBuiltIn(exchange))),
+      binding: total((vhost) => view.amqp.bindings(vhost)) + total((vhost) => amqp.temporary.bindings(vhost)),
+      stored_queue: total((vhost) => view.amqp.queues(vhost).filter(({ group }) => group !== undefined)),
+      stream: total((vhost) => view.amqp.queues(vhost).filter(({ group }) => group === undefined)),
+      temporary_queue: total((vhost) => amqp.temporary.list(vhost)),
+    };
+    for (const [kind, count] of Object.entries(counts)) each(count, { kind });
+  });
+  const led = () =>
+    measured().flatMap(({ info: { amqp: queue }, report }) =>
+      queue && report.partitions > 0 ? { labels: { vhost: queue.vhost, queue: queue.name }, report } : [],
+    );
+  metrics.gauge("quire_amqp_queue_messages", (each) => {
+    const series = led().flatMap(({ labels, report }) =>
+      Object.entries(STATES).map(([state, read]) => ({ labels: { ...labels, state }, count: read(report) })),
+    );
+    for (const { labels, count } of series.sort((a, b) => b.count - a.count)) each(count, labels);
+  });
+  metrics.gauge("quire_amqp_queue_consumers", (each) => {
+    for (const { labels, report } of led().sort((a, b) => b.report.waiting - a.report.waiting)) each(report.workers, labels);
+  });
+}

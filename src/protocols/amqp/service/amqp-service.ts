@@ -1,0 +1,208 @@
+/** The RPCs of AmqpService. They pass the caller's session on, because `routing/amqp` checks the permissions and writes the audit log. */
+
+import { createHash } from "node:crypto";
+import type { Edge } from "../../../api/edge.js";
+import { ListPage } from "../../../api/list-page.js";
+import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../../../api/security/authorship.js";
+import { count, integer, offsetField, queueGroupName, refuseField, required, timestampField, topicName } from "../../../api/validate.js";
+import { sumOf } from "../../../base/algorithms/sum-of.js";
+import type { CallContext } from "../../../base/call-context.js";
+import { AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
+import { limits } from "../../../base/limits.js";
+import { shown } from "../../../base/shown.js";
+import { checkReady } from "../../../server/routing/topics.js";
+import type { SessionCall } from "../../../server/security/session-call.js";
+import type * as messages from "../../../wire/messages/amqp-messages.js";
+import { objectFrom, objectMessage, queueMessage } from "../../../wire/messages/amqp-messages.js";
+import type { Empty, Init } from "../../../wire/messages/messages.js";
+import { amqpLimits } from "../model/amqp-limits.js";
+import { countOf, readDefinitions } from "../model/definitions-file.js";
+import { AMQP_KINDS, type AmqpKind, type AmqpObject, isBuiltIn } from "../model/descriptions.js";
+import { ttlPeriod, ttlPeriodsOf } from "../model/queue-ttl.js";
+import { encodeTable, tableBytes } from "../model/table-codec.js";
+import type { BindingSpec, FormerTtl } from "../model/topology.js";
+import { declareObject, deleteObject } from "./definitions/change-objects.js";
+import { queueDescriber } from "./definitions/describe-queues.js";
+import { importFile } from "./definitions/import-definitions.js";
+import { listObjects } from "./definitions/list-objects.js";
+import { storedRoute } from "./rights/stored-route.js";
+
+/** An object of a list. Only those on the page become messages. */
+interface Row {
+  /** Sorts and identifies it. */
+  readonly key: string;
+  readonly object: AmqpObject;
+  message(): Init<messages.AmqpObjectMessage>;
+  /** At least the size of the message. */
+  bytes(): number;
+}
+
+interface Selection extends messages.ListAmqpObjectsRequest {
+  readonly chosenVhost: string | undefined;
+  matches(name: string): boolean;
+}
+
+/** The names, keys and numbers of one object. */
+const OBJECT_BYTES = 2_500;
+/** A byte of a table appears once as itself, and as up to six in JSON. */
+const ARGUMENT_BYTES = 7;
+const NUMBER_BYTES = 10;
+
+const rowOf = (key: string, object: AmqpObject, message = () => objectMessage(object)): Row => ({
+  key,
+  object,
+  message,
+  bytes: () =>
+    OBJECT_BYTES +
+    ("arguments" in object.spec ? ARGUMENT_BYTES * tableBytes(object.spec.arguments) : 0) +
+    ("definition" in object.spec ? amqpLimits.argumentsBytes + 3 * amqpLimits.patternLength : 0),
+});
+
+const keyOf = (...parts: readonly string[]): string => parts.join("\0");
+
+const ROWS: Readonly<Record<AmqpKind, (edge: Edge, selection: Selection, context: CallContext) => Row[] | Promise<Row[]>>> = {
+  vhost: (edge, { chosenVhost, matches }, context) =>
+    listObjects(edge, "vhost", chosenVhost, context)
+      .filter(({ name }) => matches(name))
+      .map((spec) => rowOf(spec.name, { kind: "vhost", spec }, () => ({ vhost: withCounts(edge, spec.name, context) }))),
+  policy: (edge, { chosenVhost, matches }, context) =>
+    listObjects(edge, "policy", chosenVhost, context).flatMap((spec) =>
+      matches(spec.name) ? rowOf(keyOf(spec.vhost, spec.name), { kind: "policy", spec }) : [],
+    ),
+  exchange(edge, { chosenVhost, matches }, context) {
+    const counts = new Map<string, number>();
+    for (const { vhost, source } of listObjects(edge, "binding", chosenVhost, context))
+      counts.set(keyOf(vhost, source), (counts.get(keyOf(vhost, source)) ?? 0) + 1);
+    return listObjects(edge, "exchange", chosenVhost, context).flatMap((exchange) => {
+      const key = keyOf(exchange.vhost, exchange.name);
+      const spec = { ...exchange, bindings: counts.get(key) ?? 0 };
+      return matches(spec.name) ? rowOf(key, { kind: "exchange", spec }) : [];
+    });
+  },
+  async queue(edge, { chosenVhost: vhost, matches, withoutStatus, fullestFirst }, context) {
+    const queues = listObjects(edge, "queue", vhost, context).filter(({ spec }) => matches(spec.name));
+    const describe = await queueDescriber(edge, withoutStatus ? undefined : edge.statistics, queues, context);
+    const rows = queues.map((queue) => {
+      const { spec, kind, rules } = queue;
+      const ttls = kind === "stored" && edge.view.featureLevel >= AMQP_RULES_LEVEL ? ttlPeriodsOf(rules, edge.time.now().latestMs) : [];
+      const row = rowOf(keyOf(spec.vhost, spec.name), { kind: "queue", spec }, () => queueMessage(describe(queue), !withoutStatus, ttls));
+      const ttlBytes = sumOf(ttls, ({ endOffsets = [] }) => NUMBER_BYTES * (3 + endOffsets.length));
+      return { row: { ...row, bytes: () => row.bytes() + ttlBytes }, ready: fullestFirst ? (describe(queue).ready ?? 0) : 0 };
+    });
+    if (fullestFirst) rows.sort((a, b) => b.ready - a.ready || (a.row.key < b.row.key ? -1 : 1));
+    return rows.map(({ row }) => row);
+  },
+  binding: (edge, { chosenVhost, matches, source }, context) =>
+    listObjects(edge, "binding", chosenVhost, context)
+      .filter((each) => (source === "" || each.source === source) && [each.source, each.destination, each.routingKey].some(matches))
+      .map((spec) => rowOf(keyOfBinding(spec), { kind: "binding", spec })),
+};
+
+/** The arguments are hashed, because a page token contains the key. */
+const keyOfBinding = ({ vhost, source, destination, destinationType, routingKey, arguments: table }: BindingSpec): string =>
+  keyOf(vhost, source, destination, destinationType, routingKey, table.length === 0 ? "" : createHash("sha256").update(encodeTable(table)).digest("base64"));
+
+const withCounts = (edge: Edge, name: string, context: CallContext) => ({
+  name,
+  defaultQueueType: edge.amqp.topology.defaultQueueType(name) ?? "",
+  policies: listObjects(edge, "policy", name, context).length,
+  exchanges: listObjects(edge, "exchange", name, context).filter((exchange) => !isBuiltIn(exchange)).length,
+  queues: listObjects(edge, "queue", name, context).length,
+  bindings: listObjects(edge, "binding", name, context).length,
+});
+
+export async function listAmqpObjects(
+  edge: Edge,
+  request: messages.ListAmqpObjectsRequest,
+  context: CallContext,
+): Promise<Init<messages.ListAmqpObjectsResponse>> {
+  const { vhost, contains, source, fullestFirst } = request;
+  const kind = AMQP_KINDS.find((each) => each === request.kind) ?? refuseField("kind", `is ${shown(request.kind)}`, `use one of ${AMQP_KINDS.join(", ")}`);
+  for (const [field, text] of Object.entries({ vhost, contains, source })) {
+    if (text.length > amqpLimits.nameBytes) refuseField(field, `has ${text.length} characters`, `the limit is ${amqpLimits.nameBytes}`);
+  }
+  const page = new ListPage(request, JSON.stringify([kind, vhost, contains, source, fullestFirst]));
+  checkReady(edge.view);
+  await edge.amqp.topology.catchUpIfPossible(context);
+  const searched = contains.toLowerCase();
+  const matches = (name: string): boolean => searched === "" || name.toLowerCase().includes(searched);
+  const rows = await ROWS[kind](edge, { ...request, chosenVhost: vhost || undefined, matches }, context);
+  const hasAuthors = showsAuthors(request, context);
+  const routeOf = ({ object }: Row) => (hasAuthors ? storedRoute(edge, object) : undefined);
+  const bytesOf = (row: Row): number => row.bytes() + authorsBytes(routeOf(row));
+  const { items, nextPageToken } =
+    fullestFirst && kind === "queue"
+      ? page.ofItems(rows, bytesOf)
+      : page.ofNames(
+          rows.sort((a, b) => (a.key < b.key ? -1 : 1)),
+          ({ key }) => key,
+          bytesOf,
+        );
+  const objects = items.map((row) => {
+    const route = routeOf(row);
+    return { ...row.message(), ...(route?.authors && authorshipField(edge, route, route.needs())) };
+  });
+  return { objects, nextPageToken, total: rows.length };
+}
+
+export async function declareAmqpObject(edge: Edge, { object, attach, authorship }: messages.DeclareAmqpObjectRequest, call: SessionCall): Promise<Empty> {
+  const parsed = parseObject(object);
+  const authors = authorship ? parseAuthors(edge, authorship, call) : undefined;
+  if (attach === null) await declareObject(edge, parsed, call, undefined, authors);
+  else if (parsed.kind !== "queue") refuseField("attach", `is set for the kind ${parsed.kind}`, "set it only for a queue");
+  else {
+    const [topic, group] = [topicName(attach.topic, "attach.topic"), attach.group === "" ? undefined : queueGroupName(attach.group, "attach.group")];
+    const ttls = parseTtls(attach, edge.view.topic(topic)?.partitions ?? limits.partitionsPerTopic);
+    await declareObject(edge, parsed, call, { topic, group, ownsTopic: attach.ownsTopic, ...(ttls.length > 0 && { ttls }) }, authors);
+  }
+  return {};
+}
+
+export async function deleteAmqpObject(edge: Edge, request: messages.DeleteAmqpObjectRequest, call: SessionCall): Promise<messages.DeleteAmqpObjectResponse> {
+  return { messages: await deleteObject(edge, parseObject(request.object), { ifUnused: request.ifUnused, ifEmpty: request.ifEmpty }, call) };
+}
+
+export async function purgeAmqpQueue(
+  { amqp }: Edge,
+  { vhost, name }: messages.PurgeAmqpQueueRequest,
+  call: SessionCall,
+): Promise<messages.PurgeAmqpQueueResponse> {
+  const queue = await amqp.topology.useQueue({ vhost, name }, "read", { call, connection: undefined });
+  return { messages: await queue.purge(call) };
+}
+
+export async function importDefinitions(
+  edge: Edge,
+  { json, vhost, dryRun }: messages.ImportDefinitionsRequest,
+  call: SessionCall,
+): Promise<Init<messages.ImportDefinitionsResponse>> {
+  const file = readDefinitions(parseJson(json), vhost || undefined);
+  if (countOf(file) > amqpLimits.importEntries)
+    refuseField("json", `has ${countOf(file)} entries`, `divide it into parts of at most ${amqpLimits.importEntries}`);
+  return { entries: await importFile(edge, file, { dryRun }, call) };
+}
+
+function parseTtls({ ttls }: NonNullable<messages.DeclareAmqpObjectRequest["attach"]>, partitions: number): FormerTtl[] {
+  count(ttls, "attach.ttls", 0, amqpLimits.formerTtls + 1);
+  return ttls.map(({ untilMs, ttlMs, endOffsets }) => {
+    count(endOffsets, "attach.ttls.end_offsets", 0, partitions);
+    if (ttlMs !== undefined) integer(ttlMs, "attach.ttls.ttl_ms", 0, Number.MAX_SAFE_INTEGER);
+    for (const end of endOffsets) offsetField(end, "attach.ttls.end_offsets");
+    return ttlPeriod(timestampField(untilMs, "attach.ttls.until_ms"), ttlMs, endOffsets);
+  });
+}
+
+function parseObject(given: messages.AmqpObjectMessage | null): AmqpObject {
+  const message = required(given, "object");
+  const kind = message.kind ?? refuseField("object", "is empty", `set one of ${AMQP_KINDS.join(", ")}`);
+  return { kind, spec: objectFrom(kind, message) } as AmqpObject;
+}
+
+/** The parser's message is left out, because it quotes the text, which may contain a password. */
+function parseJson(json: string): unknown {
+  try {
+    return JSON.parse(json);
+  } catch {
+    return refuseField("json", "is not valid JSON", "send the definitions as RabbitMQ exports them");
+  }
+}

@@ -1,0 +1,96 @@
+import { countdown, ownCall } from "../../../../base/call-context.js";
+import type { QuireError } from "../../../../base/errors.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
+import type { SessionCall } from "../../../../server/security/session-call.js";
+import type { DeathReason } from "../../model/death-reason.js";
+import type { AmqpMessage } from "../../model/message.js";
+import { recordOfMessage } from "../../model/message-record.js";
+import type { AmqpName, AmqpQueueSpec, QueueRules } from "../../model/topology.js";
+import type { AmqpQueue, Published, Refusals } from "../amqp-queue.js";
+import { copyFor } from "../publish.js";
+import { DeadLetterRights } from "../rights/route-rights.js";
+import { deadLetterOf, queuesOfCycle } from "./dead-letter-of.js";
+
+const CATCH_UP_MS = 10_000;
+
+export interface DyingMessage {
+  readonly message: AmqpMessage;
+  readonly reason: DeathReason;
+  /** Collects the queues that have confirmed the letter. A caller that tries again passes the same set, so that these get no second copy. */
+  readonly reached?: Set<object>;
+}
+
+interface Copy extends Published {
+  readonly letter: DyingMessage;
+  /** The position of the letter in the call. */
+  readonly position: number;
+}
+
+/**
+ * Publishes messages that leave `queue` to its dead-letter exchange, in order. Resolves when all targets have answered. A message without a target is
+ * discarded and counted.
+ *
+ * @returns the refusals of the letters that some target has not confirmed. After PERMISSION_DENIED, this call has sent no copy
+ * @throws QuireError NOT_READY
+ */
+export async function sendDeadLetters(routing: Routing, queue: AmqpQueueSpec, rules: QueueRules, letters: readonly DyingMessage[]): Promise<Refusals> {
+  // Before the wait, in which the policy that `rules` come from may change.
+  const rights = new DeadLetterRights(routing, queue, rules);
+  const behind = rules.deadLetterExchange === undefined ? undefined : routing.amqp.topology.catchUp(ownCall(countdown(routing.clock, CATCH_UP_MS)));
+  if (behind !== undefined) await behind;
+  const { copies, routed, refusals } = routeLetters(routing, queue, rules, letters, rights);
+  const call = ownSessionCall();
+  await Promise.all([...copies].map(([target, own]) => publishCopies(target, own, call, refusals)));
+  for (const [position, { reason }] of letters.entries()) {
+    const outcome = routed.has(position) ? "routed" : "discarded";
+    if (!refusals.has(position)) routing.brokerMetrics.counter("quire_amqp_dead_letters_total", { reason, outcome }).add();
+  }
+  return refusals;
+}
+
+function routeLetters({ amqp, time }: Routing, { vhost, name }: AmqpName, rules: QueueRules, letters: readonly DyingMessage[], rights: DeadLetterRights) {
+  const copies = new Map<AmqpQueue, Copy[]>();
+  const routed = new Set<number>();
+  const refusals = new Map<number, QuireError>();
+  const denial = rules.deadLetterExchange === undefined ? undefined : rights.refusal({ queues: [] });
+  if (denial !== undefined) return { copies, routed, refusals: new Map(letters.map((_, position) => [position, denial])) };
+  const exchange = rules.deadLetterExchange === undefined ? undefined : amqp.topology.exchange({ vhost, name: rules.deadLetterExchange });
+  if (exchange === undefined) return { copies, routed, refusals };
+  const death = { queue: name, timeMs: time.now().latestMs, exchange: exchange.name, routingKey: rules.deadLetterRoutingKey };
+  for (const [position, letter] of letters.entries()) {
+    const message = deadLetterOf(letter.message, { ...death, reason: letter.reason });
+    const cycle = queuesOfCycle(message);
+    const route = amqp.topology.route(exchange, message, { vhost, name });
+    const { delayed } = route;
+    const queues = route.queues.filter((target) => !cycle.has(target.spec.name));
+    const refusal = queues.length === 0 ? route.suspended : (route.held ?? rights.refusal({ ...route, queues }));
+    if (refusal !== undefined) {
+      refusals.set(position, refusal);
+      continue;
+    }
+    // The headers of a letter are costly to convert. A delayed copy has other headers.
+    const record = queues.length > 1 && delayed.size === 0 ? recordOfMessage(message) : undefined;
+    for (const target of queues) {
+      routed.add(position);
+      if (letter.reached?.has(target) === true) continue;
+      const own = copies.get(target) ?? [];
+      copies.set(target, own);
+      own.push({ letter, position, record, ...copyFor({ message, delayed }, target) });
+    }
+  }
+  return { copies, routed, refusals };
+}
+
+async function publishCopies(target: AmqpQueue, copies: readonly Copy[], call: SessionCall, refusals: Map<number, QuireError>): Promise<void> {
+  const refused = await target.publish(copies, call);
+  copies.forEach(({ letter, position }, at) => {
+    const error = refused.get(at);
+    if (error === undefined || hasPassedOn(target, error)) letter.reached?.add(target);
+    else refusals.set(position, error);
+  });
+}
+
+/** Whether the target has made the refused message a dead letter of its own. Each further attempt would make another one. */
+const hasPassedOn = ({ rules, spec }: AmqpQueue, { reason, details }: QuireError): boolean =>
+  rules.overflow === "reject-publish-dlx" && rules.deadLetterExchange !== undefined && reason === "QUEUE_FULL" && details["name"] === spec.name;

@@ -1,0 +1,18 @@
+import type { CallContext } from "../../../../base/call-context.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { definitionsJson, lastingObjects } from "../../model/definitions-json.js";
+import { describeQueues } from "./describe-queues.js";
+import { listObjects } from "./list-objects.js";
+
+/** Returns the stored objects that the caller may describe, in RabbitMQ's format. Users are left out. @throws QuireError VHOST_NOT_FOUND, NOT_READY */
+export async function exportDefinitions(routing: Routing, vhost: string | undefined, context: CallContext): Promise<Record<string, unknown>> {
+  await routing.amqp.topology.catchUp(context);
+  const lists = {
+    vhost: listObjects(routing, "vhost", vhost, context),
+    policy: listObjects(routing, "policy", vhost, context),
+    exchange: listObjects(routing, "exchange", vhost, context),
+    binding: listObjects(routing, "binding", vhost, context),
+    queue: await describeQueues(routing, undefined, { vhost }, context),
+  };
+  return definitionsJson(lastingObjects(lists), vhost);
+}

@@ -1,0 +1,74 @@
+import { QuireError } from "../../../../base/errors.js";
+import { AMQP_LEVEL } from "../../../../base/feature-level.js";
+import { newestAccess } from "../../../../server/routing/access.js";
+import { mapSome } from "../../../../server/routing/map-some.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { SessionCall } from "../../../../server/security/session-call.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
+import { amqpNotEnabled } from "../../model/amqp-refusals.js";
+import { type DefinitionsFile, readDefinitions } from "../../model/definitions-file.js";
+import type { ImportEntry } from "../../model/import-entry.js";
+import { permissionSteps, tagSteps, userSteps } from "./access-steps.js";
+import type { Importing, Step, Subject } from "./import-step.js";
+import { bindingSteps, exchangeSteps, policySteps, queueSteps, vhostSteps } from "./topology-steps.js";
+import { unsupportedSteps } from "./unsupported-steps.js";
+
+export interface ImportOptions {
+  /** See `readDefinitions`. */
+  readonly vhost?: string | undefined;
+  readonly dryRun: boolean;
+}
+
+/** The steps of a stage run side by side, and depend only on earlier stages. */
+const STAGES = [vhostSteps, userSteps, tagSteps, permissionSteps, unsupportedSteps, policySteps, exchangeSteps, queueSteps, bindingSteps];
+
+/**
+ * Creates the missing objects from RabbitMQ's definitions, and returns an entry for each object. It never changes an existing object, so it can be repeated.
+ *
+ * @throws QuireError INVALID_FIELD, PERMISSION_DENIED and FEATURE_LEVEL_UNSUPPORTED before any change; errors after which a repetition may succeed
+ */
+export const importDefinitions = async (routing: Routing, json: unknown, { vhost, dryRun }: ImportOptions, call: SessionCall): Promise<ImportEntry[]> =>
+  await importFile(routing, readDefinitions(json, vhost), { dryRun }, call);
+
+export async function importFile(
+  routing: Routing,
+  file: DefinitionsFile,
+  { dryRun }: Pick<ImportOptions, "dryRun">,
+  call: SessionCall,
+): Promise<ImportEntry[]> {
+  // Even a dry run reveals which users and objects exist.
+  await call.require([{ operation: "alter", resource: "cluster", name: "" }]);
+  await newestAccess(routing);
+  if (routing.view.featureLevel < AMQP_LEVEL) throw amqpNotEnabled(routing.view.featureLevel);
+  await routing.amqp.topology.catchUp(call);
+  const entries = new Map<string, ImportEntry>();
+  const importing: Importing = { routing, call, file, outcomeOf: (subject) => entries.get(keyOf(subject))?.outcome };
+  const failure = new AbortController();
+  const run = (step: Step): Promise<ImportEntry> => {
+    for (const { signal } of [call, failure]) signal.throwIfAborted();
+    return runStep(step, dryRun).catch((thrown: unknown) => {
+      failure.abort(thrown);
+      throw thrown;
+    });
+  };
+  for (const stepsOf of STAGES) {
+    for (const entry of await mapSome(stepsOf(importing), amqpLimits.importChangesAtOnce, run)) entries.set(keyOf(entry), entry);
+  }
+  return [...entries.values()];
+}
+
+const keyOf = ({ kind, vhost, name }: Subject): string => JSON.stringify([kind, vhost, name]);
+
+async function runStep({ decide, ...subject }: Step, dryRun: boolean): Promise<ImportEntry> {
+  try {
+    const { create, ...decision } = await decide();
+    if (!dryRun) await create?.();
+    return { ...subject, ...decision };
+  } catch (thrown) {
+    if (!(thrown instanceof QuireError) || thrown.retry !== "never" || ENDS_IMPORT.includes(thrown.status)) throw thrown;
+    return { ...subject, outcome: "failed", reason: thrown.message };
+  }
+}
+
+/** These errors say nothing about the object. */
+const ENDS_IMPORT: readonly QuireError["status"][] = ["CANCELLED", "DEADLINE_EXCEEDED", "INTERNAL", "UNAUTHENTICATED"];

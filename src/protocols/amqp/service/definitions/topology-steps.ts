@@ -1,0 +1,171 @@
+/** Imports virtual hosts, policies, exchanges, queues and bindings. A dry run makes the same checks as a declaration, as far as they need no change. */
+
+import type { Permission } from "../../../../base/access/access.js";
+import { QuireError } from "../../../../base/errors.js";
+import { AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
+import { shown } from "../../../../base/shown.js";
+import { onExchange, onQueue, onVhost } from "../../model/amqp-permissions.js";
+import { amqpQueueNotFound, exchangeNotFound, vhostNotFound } from "../../model/amqp-refusals.js";
+import { defaultQueueTypeOf, type FileEntry } from "../../model/definitions-file.js";
+import { bindingName, isBuiltIn, sortedJson } from "../../model/descriptions.js";
+import { checkExchangeSpec, checkSameExchange } from "../../model/exchange-rules.js";
+import { checkPolicyDefinition, POLICY_KEYS } from "../../model/policy-definition.js";
+import { belongsToClient, checkQueueSpec, checkSameQueue, isTemporary } from "../../model/queue-rules.js";
+import { tableOfJson } from "../../model/table-json.js";
+import { type AmqpName, type BindingSpec, EXCHANGE_TYPES, type PolicySpec } from "../../model/topology.js";
+import { checkPolicyPattern } from "../../state/policy-table.js";
+import { isMadeStoredName } from "../temporary/names/queue-names.js";
+import { RESERVED_PREFIX } from "../topology/requests.js";
+import type { TopologyCall } from "../topology-port.js";
+import { checkNames } from "./change-objects.js";
+import { type Decision, EXISTS, type Importing, joined, type Step, skipped } from "./import-step.js";
+
+export const vhostSteps = (importing: Importing): Step[] =>
+  importing.file.vhosts.map((entry) => ({ kind: "vhost", vhost: "", name: entry.name, decide: () => decideVhost(importing, entry) }));
+
+async function decideVhost(importing: Importing, entry: FileEntry<"vhosts">): Promise<Decision> {
+  const { topology } = importing.routing.amqp;
+  const { name } = entry;
+  const type = defaultQueueTypeOf(entry) ?? "classic";
+  const present = topology.defaultQueueType(name);
+  if (present !== undefined)
+    return present === (defaultQueueTypeOf(entry) ?? present) ? EXISTS : { outcome: "conflict", reason: `its default queue type is ${present} in the cluster` };
+  const added = type !== "classic" && importing.routing.view.featureLevel >= AMQP_RULES_LEVEL ? type : undefined;
+  const reason = joined(
+    type !== "classic" && added === undefined && `its default queue type ${type} needs feature level ${AMQP_RULES_LEVEL}; clients must set x-queue-type`,
+  );
+  const exists = topology.hasVhost(name);
+  if (exists && added === undefined) return { ...EXISTS, reason };
+  checkNames({ kind: "vhost", spec: entry });
+  const needed = [onVhost("create", name), ...(exists ? [onVhost("alter", name)] : [])];
+  const created = await creation(importing, needed, (by) => topology.createVhost(name, by, added));
+  return { ...created, reason: exists ? `it exists, and gets the default queue type ${type}` : reason };
+}
+
+export const policySteps = (importing: Importing): Step[] =>
+  importing.file.policies.map((entry) => ({ kind: "policy", vhost: entry.vhost, name: entry.name, decide: () => decidePolicy(importing, entry) }));
+
+async function decidePolicy(importing: Importing, { "apply-to": applyTo, ...rest }: FileEntry<"policies">): Promise<Decision> {
+  const { amqp } = importing.routing;
+  const spec: PolicySpec = { ...rest, applyTo: applyTo as PolicySpec["applyTo"] };
+  const ignored = Object.keys(spec.definition).filter((key) => !POLICY_KEYS.includes(key));
+  const reason = joined(ignored.length > 0 && `Quire ignores ${ignored.join(", ")}`);
+  checkVhost(importing, spec);
+  const present = amqp.topology.policies(spec.vhost).find(({ name }) => name === spec.name);
+  if (present === undefined) {
+    checkNames({ kind: "policy", spec });
+    checkPolicyDefinition(spec);
+    checkPolicyPattern(spec);
+    return { ...(await creation(importing, [onVhost("alter", spec.vhost)], (by) => amqp.topology.setPolicy(spec, by))), reason };
+  }
+  const other = (["pattern", "applyTo", "priority", "definition"] as const).find((field) => sortedJson(present[field]) !== sortedJson(spec[field]));
+  return other === undefined ? { ...EXISTS, reason } : { outcome: "conflict", reason: `its ${other} is ${shown(present[other])} in the cluster` };
+}
+
+export const exchangeSteps = (importing: Importing): Step[] =>
+  importing.file.exchanges.map((entry) => ({ kind: "exchange", vhost: entry.vhost, name: entry.name, decide: () => decideExchange(importing, entry) }));
+
+async function decideExchange(importing: Importing, entry: FileEntry<"exchanges">): Promise<Decision> {
+  const { topology } = importing.routing.amqp;
+  const { vhost, name, durable, internal, auto_delete: autoDelete } = entry;
+  const type = EXCHANGE_TYPES.find((each) => each === entry.type);
+  checkVhost(importing, entry);
+  if (isBuiltIn(entry)) return hasExchange(importing, entry) ? EXISTS : skipped("Quire does not have this exchange of RabbitMQ");
+  if (type === undefined) return skipped(`Quire has no exchanges of type ${entry.type}`);
+  const spec = { vhost, name, type, durable, autoDelete, internal, arguments: tableOfJson(entry.arguments) };
+  const present = topology.exchange(spec);
+  if (present !== undefined) return compared(() => checkSameExchange(present, spec));
+  checkNames({ kind: "exchange", spec });
+  checkExchangeSpec(spec);
+  return await creation(importing, [onExchange("create", spec)], (by) => topology.declareExchange(spec, by));
+}
+
+export function queueSteps(importing: Importing): Step[] {
+  const defaults = new Map(importing.file.vhosts.map((vhost) => [vhost.name, defaultQueueTypeOf(vhost)]));
+  return importing.file.queues.map((entry) => ({
+    ...{ kind: "queue", vhost: entry.vhost, name: entry.name },
+    decide: () => decideQueue(importing, entry, defaults.get(entry.vhost)),
+  }));
+}
+
+async function decideQueue(importing: Importing, entry: FileEntry<"queues">, defaultOfFile: string | undefined): Promise<Decision> {
+  const { topology } = importing.routing.amqp;
+  const { vhost, name, durable } = entry;
+  checkVhost(importing, entry);
+  const plain = { vhost, name, durable, exclusive: false, autoDelete: entry.auto_delete, arguments: [] };
+  checkNames({ kind: "queue", spec: plain });
+  if (isTemporary(plain, importing.routing.view.featureLevel) || (name.startsWith(RESERVED_PREFIX) && !isMadeStoredName(name)))
+    return skipped("this auto-delete or server-named queue is temporary in Quire; its client declares it again");
+  const defaultOfCluster = topology.defaultQueueType(vhost) ?? "classic";
+  const type = entry.type || (durable && !belongsToClient(plain) ? (defaultOfFile ?? defaultOfCluster) : "classic");
+  const { "x-queue-type": named, ...others } = entry.arguments;
+  const chosen = named === undefined || named === "undefined" ? type : named;
+  const table = tableOfJson(chosen === "classic" && chosen === defaultOfCluster && named !== chosen ? others : { ...others, "x-queue-type": chosen });
+  const spec = { ...plain, arguments: table };
+  const present = topology.queue(spec);
+  if (present !== undefined) return compared(() => checkSameQueue(present.spec, spec));
+  checkQueueSpec(spec);
+  return await creation(importing, [onQueue("create", spec)], (by) => topology.declareQueue(spec, by));
+}
+
+export function bindingSteps(importing: Importing): Step[] {
+  const { routing, file } = importing;
+  // JSON has lost the types of the arguments, so the comparison with existing bindings must ignore them.
+  const destinations = new Set(file.bindings.map(({ destination }) => destination));
+  const candidates = [...new Set(file.bindings.map(({ vhost }) => vhost))].flatMap((vhost) => routing.view.amqp.bindings(vhost));
+  const present = new Set(candidates.flatMap((each) => (destinations.has(each.destination) ? JSON.stringify([each.vhost, bindingName(each)]) : [])));
+  return file.bindings.map(({ vhost, source, destination, destination_type: type, routing_key: routingKey, arguments: json }) => {
+    const spec = { vhost, source, destination, destinationType: type as BindingSpec["destinationType"], routingKey, arguments: tableOfJson(json) };
+    const name = bindingName(spec);
+    return { kind: "binding", vhost, name, decide: () => (present.has(JSON.stringify([vhost, name])) ? EXISTS : decideBinding(importing, spec)) };
+  });
+}
+
+async function decideBinding(importing: Importing, spec: BindingSpec): Promise<Decision> {
+  const { topology } = importing.routing.amqp;
+  const { vhost, destinationType } = spec;
+  checkVhost(importing, spec);
+  checkNames({ kind: "binding", spec });
+  if (spec.source === "") return skipped("every queue is bound to the default exchange by its name");
+  const ends = [
+    { kind: "exchange", vhost, name: spec.source },
+    { kind: destinationType, vhost, name: spec.destination },
+  ] as const;
+  for (const end of ends) {
+    const outcome = importing.outcomeOf(end);
+    if (outcome === "skipped" || outcome === "failed") return skipped(`${end.kind} ${end.name} is not imported`);
+    // A binding has another meaning on an exchange of another type.
+    if (outcome === "conflict" && end === ends[0]) return skipped(`exchange ${end.name} differs from that in the definitions`);
+    if (outcome !== undefined || (end.kind === "queue" ? topology.queue(end) !== undefined : hasExchange(importing, end))) continue;
+    if (isBuiltIn(end)) return skipped(`Quire does not have the ${end.kind} ${end.name}`);
+    throw end.kind === "queue" ? amqpQueueNotFound(end) : exchangeNotFound(end);
+  }
+  const needed = [onExchange("read", ends[0]), (destinationType === "queue" ? onQueue : onExchange)("write", ends[1])];
+  return await creation(importing, needed, (by) => topology.bind(spec, by));
+}
+
+/** In a dry run, a new virtual host does not exist yet. It will have the same built-in exchanges as every other one. */
+function hasExchange({ routing: { amqp } }: Importing, { vhost, name }: AmqpName): boolean {
+  const shownBy = amqp.topology.hasVhost(vhost) || !isBuiltIn({ name }) ? vhost : (amqp.topology.vhosts()[0] ?? vhost);
+  return amqp.topology.exchange({ vhost: shownBy, name }) !== undefined;
+}
+
+function checkVhost({ routing, outcomeOf }: Importing, { vhost }: { readonly vhost: string }): void {
+  if (!routing.amqp.topology.hasVhost(vhost) && outcomeOf({ kind: "vhost", vhost: "", name: vhost }) !== "created") throw vhostNotFound(vhost);
+}
+
+/** Checks the permissions already, so that a dry run reports what is missing. */
+async function creation({ call }: Importing, needed: readonly Permission[], create: (by: TopologyCall) => Promise<unknown>): Promise<Decision> {
+  await call.require(needed);
+  return { outcome: "created", reason: "", create: () => create({ call, connection: undefined }) };
+}
+
+function compared(checkSame: () => void): Decision {
+  try {
+    checkSame();
+    return EXISTS;
+  } catch (thrown) {
+    if (!(thrown instanceof QuireError)) throw thrown;
+    return { outcome: "conflict", reason: thrown.message };
+  }
+}

@@ -1,0 +1,141 @@
+/** Checks the authors of routes while messages move. */
+import { implied, type Permission } from "../../../../base/access/access.js";
+import type { Authors } from "../../../../base/access/authors.js";
+import type { QuireError } from "../../../../base/errors.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { AuthoredRoute, Suspension } from "../../../../server/security/author-rights.js";
+import { onQueue } from "../../model/amqp-permissions.js";
+import { describeObject } from "../../model/amqp-refusals.js";
+import type { AmqpName, AmqpQueueSpec, QueueRules } from "../../model/topology.js";
+import type { AmqpQueue } from "../amqp-queue.js";
+import type { Link, RouteGuard } from "../topology/router.js";
+import type { Route } from "../topology-port.js";
+import { directsDeadLetters, onTopicOf, toAlternate, toBind, toDeadLetter, toPass, toReach, toUseQueue } from "./route-needs.js";
+
+type Parts = Pick<Routing, "view" | "authorRights">;
+
+interface Verdict {
+  /** The authors for which the verdict holds. */
+  readonly authors: Authors;
+  readonly suspension: Suspension | undefined;
+  readonly hasDenials: boolean;
+}
+
+/** The router replaces the object of an alternate exchange whenever a policy changes. */
+const keyOf = (link: Link): object => ("source" in link ? link : link.of);
+
+/** Checks bindings and alternate exchanges. Each costs a message one lookup, until the rules change. */
+export class RouteRights implements RouteGuard {
+  readonly #parts: Parts & Pick<Routing, "time" | "suspendedRouteMs">;
+  /** For one version of the rules. */
+  #verdicts = new WeakMap<Link, Verdict>();
+  #version = -1;
+  /** The suspended links of stored objects, with the time of their first message on this broker. */
+  readonly #suspended = new Map<object, { readonly link: Link; readonly sinceMs: number }>();
+  #isWatching = false;
+
+  constructor(parts: Parts & Pick<Routing, "time" | "suspendedRouteMs">) {
+    this.#parts = parts;
+  }
+
+  refusal(link: Link, origin: AmqpName | undefined): QuireError | undefined {
+    const { suspension, hasDenials } = this.#verdictOn(link);
+    if (suspension !== undefined || origin === undefined || !hasDenials) return suspension?.refuse();
+    const { view, authorRights } = this.#parts;
+    // Otherwise a user who is denied a queue could collect its messages from a shared dead-letter exchange.
+    return authorRights.refusal(routeOf(link), [...this.#needsOf(link), ...toUseQueue(view.amqp, "read", origin).map(implied)]);
+  }
+
+  holdsBack(link: Link): boolean {
+    const { view, time, suspendedRouteMs = 0 } = this.#parts;
+    // A user who is only denied the origin of a dead letter may bind again and again, and must not delay it each time.
+    if (this.#verdictOn(link).suspension === undefined) return false;
+    if (!this.#isWatching) view.access.watch(() => this.#forgetResumed());
+    this.#isWatching = true;
+    const nowMs = time.now().latestMs;
+    const sinceMs = this.#suspended.get(keyOf(link))?.sinceMs;
+    if (sinceMs === undefined) this.#suspended.set(keyOf(link), { link, sinceMs: nowMs });
+    return nowMs - (sinceMs ?? nowMs) < suspendedRouteMs;
+  }
+
+  #verdictOn(link: Link): Verdict {
+    const { view, authorRights } = this.#parts;
+    const { authors } = link;
+    if (this.#version !== view.access.version) [this.#version, this.#verdicts] = [view.access.version, new WeakMap()];
+    const known = this.#verdicts.get(link);
+    if (known !== undefined && known.authors === authors) return known;
+    const verdict = { authors, suspension: authorRights.suspension(routeOf(link), this.#needsOf(link)), hasDenials: authorRights.hasDenials(authors) };
+    this.#verdicts.set(link, verdict);
+    if (verdict.suspension === undefined) this.#suspended.delete(keyOf(link));
+    return verdict;
+  }
+
+  /** A link that is suspended again gets the full time, even if no message has passed it in between. */
+  #forgetResumed(): void {
+    const { view, authorRights } = this.#parts;
+    for (const [key, { link }] of this.#suspended) {
+      const present = "source" in link ? view.amqp.binding(link) : view.amqp.exchange(link.of);
+      if (present !== key || authorRights.works(link.authors, this.#needsOf(link))) this.#suspended.delete(key);
+    }
+  }
+
+  #needsOf(link: Link): Permission[] {
+    return "source" in link ? toBind(this.#parts.view.amqp, link) : toAlternate(link.of, link.name);
+  }
+}
+
+function routeOf(link: Link): AuthoredRoute {
+  const { authors } = link;
+  if (!("source" in link)) return { kind: "alternate-exchange", title: `the alternate exchange of ${describeObject("exchange", link.of)}`, authors };
+  const { vhost, source, destination: name, destinationType } = link;
+  return { kind: "binding", title: `the binding from exchange '${source}' to ${describeObject(destinationType, { vhost, name })}`, authors };
+}
+
+/** Checks the dead letters that leave a queue together. It remembers its decisions, so it must not be kept. */
+export class DeadLetterRights {
+  readonly #parts: Parts;
+  /** An argument may name the exchange, and a policy the routing key. The authors of both then need the permissions. */
+  readonly #routes: readonly AuthoredRoute[];
+  readonly #needed: readonly Permission[];
+  readonly #isDirect: boolean;
+  readonly #decisions = new Map<object, QuireError | undefined>();
+
+  constructor(parts: Parts, queue: AmqpQueueSpec, { type, deadLetterExchange = "" }: QueueRules) {
+    const { amqp } = parts.view;
+    const policy = amqp.policyFor(type, queue);
+    const [kind, title] = ["dead-letter-exchange", `the dead-letter route of ${describeObject("queue", queue)}`] as const;
+    const ofPolicy =
+      policy !== undefined && directsDeadLetters(policy, queue) ? [{ kind, title: `${title} from policy '${policy.name}'`, authors: policy.authors }] : [];
+    this.#parts = parts;
+    this.#routes = [{ kind, title, authors: queue.authors }, ...ofPolicy].filter(({ authors }) => authors !== undefined);
+    this.#needed = toDeadLetter(amqp, queue, deadLetterExchange);
+    this.#isDirect = deadLetterExchange === "";
+  }
+
+  /** Also refuses a letter without a target if the source is denied, because it would be discarded. */
+  refusal({ queues, exchanges = [] }: Pick<Route, "queues" | "exchanges">): QuireError | undefined {
+    if (this.#routes.length === 0) return undefined;
+    let refusal = this.#decide(this, () => []);
+    for (const exchange of exchanges) refusal ??= this.#decide(exchange, () => [toPass(exchange)]);
+    for (const queue of queues) refusal ??= this.#decide(queue, (authors) => this.#toEnter(queue, authors));
+    return refusal;
+  }
+
+  #decide(subject: object, needsOf: (authors: Authors) => Permission[]): QuireError | undefined {
+    if (this.#decisions.has(subject)) return this.#decisions.get(subject);
+    let refusal: QuireError | undefined;
+    for (const route of this.#routes) refusal ??= this.#parts.authorRights.refusal(route, [...this.#needed, ...needsOf(route.authors)]);
+    this.#decisions.set(subject, refusal);
+    return refusal;
+  }
+
+  /** The author of a binding has opened an adopted topic to its exchange. The default exchange has no such author, so a rule for the queue or topic is needed. */
+  #toEnter(queue: AmqpQueue, authors: Authors): Permission[] {
+    const { view, authorRights } = this.#parts;
+    const { spec } = queue;
+    const reach = toReach(queue);
+    if (!this.#isDirect) return reach;
+    const onTarget = [onQueue("write", spec), onQueue("create", spec)].find((each) => authorRights.allows(authors, [...this.#needed, ...reach, each]));
+    return onTarget === undefined ? [...reach, ...onTopicOf(view.amqp, "write", spec)] : reach;
+  }
+}

@@ -1,0 +1,30 @@
+import type { Permission } from "../../../../base/access/access.js";
+import type { Authored } from "../../../../base/access/authors.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { AmqpObject } from "../../model/descriptions.js";
+import { fieldOf, stringOf } from "../../model/field-table.js";
+import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
+import { toApply } from "./declare-routes.js";
+import { toAlternate, toBind, toDeadLetter } from "./route-needs.js";
+
+const ROUTE_KEYS = ["dead-letter-exchange", "dead-letter-routing-key", ALTERNATE_EXCHANGE];
+
+/** Returns the route that a listed object declares, with the permissions that it needs for every message. */
+export function storedRoute(routing: Routing, { kind, spec }: AmqpObject): (Authored & { needs(): Permission[] }) | undefined {
+  const { amqp } = routing.view;
+  switch (kind) {
+    case "policy":
+      return ROUTE_KEYS.some((key) => key in spec.definition) ? { authors: spec.authors, needs: () => toApply({ routing }, spec) } : undefined;
+    case "exchange":
+      return { authors: spec.authors, needs: () => toAlternate(spec, stringOf(fieldOf(spec.arguments, ALTERNATE_EXCHANGE)) ?? "") };
+    case "queue": {
+      const queue = amqp.queue(spec);
+      const exchange = queue?.rules.deadLetterExchange;
+      return queue && { authors: queue.authors, needs: () => (exchange === undefined ? [] : toDeadLetter(amqp, queue, exchange)) };
+    }
+    case "binding":
+      return { authors: spec.authors, needs: () => toBind(amqp, spec) };
+    default:
+      return undefined;
+  }
+}

@@ -1,0 +1,123 @@
+import { sumOf } from "../../../../base/algorithms/sum-of.js";
+import { assert } from "../../../../base/assert.js";
+import type { QuireError } from "../../../../base/errors.js";
+import type { PartitionAnswer } from "../../../../core/broker/queues/queues-port.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { toWork } from "../../../../server/routing/streams/work.js";
+import { writeBacklog } from "../../../../server/routing/streams/write.js";
+import type { SessionCall } from "../../../../server/security/session-call.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
+import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
+import type { AmqpQueueSpec, QueueRules, StoredQueueInfo } from "../../model/topology.js";
+import type { AmqpQueue, DeliveryEvents, Getter, Published, QueueConsumer, QueueCounts, Refusals, Subscription } from "../amqp-queue.js";
+import { topicCall } from "../own-call.js";
+import { publishToTopic, topicRefusal } from "../topic-publish.js";
+import type { QueueDeletion } from "../topology-port.js";
+import { awaitDeadLetters } from "./await-dead-letters.js";
+import { QueueLeaders } from "./queue-leaders.js";
+import { StoredGetter } from "./stored-getter.js";
+import { StoredSubscription } from "./stored-subscription.js";
+
+/** A replicated queue: a topic with a queue group. Without consumers it has no timer and no stream. */
+export class StoredQueue implements AmqpQueue {
+  readonly kind = "stored";
+  readonly ownerConnection = undefined;
+  wasDeletedEmpty = false;
+  readonly #leaders: QueueLeaders;
+
+  /** @param current returns undefined after the deletion */
+  constructor(routing: Routing, current: () => StoredQueueInfo | undefined) {
+    const first = current();
+    assert(first !== undefined, "a queue exists when its object is created");
+    this.#leaders = new QueueLeaders(routing, current, first);
+  }
+
+  get spec(): AmqpQueueSpec {
+    return this.#leaders.info;
+  }
+
+  get rules(): QueueRules {
+    return this.#leaders.info.rules;
+  }
+
+  get topic(): string {
+    return this.#leaders.info.topic;
+  }
+
+  publish(messages: readonly Published[], call: SessionCall): Promise<Refusals> {
+    const leaders = this.#leaders;
+    return leaders.track(
+      publishToTopic(leaders.routing, leaders.current(), messages, call, () => this.#refusalAfterDeletion()),
+      true,
+    );
+  }
+
+  refusalOf(published: Published): QuireError | undefined {
+    return topicRefusal(this.#leaders.routing, this.#leaders.info, published);
+  }
+
+  backlog(call: SessionCall): Promise<void> | undefined {
+    return writeBacklog(this.#leaders.routing, call);
+  }
+
+  async consume(consumer: QueueConsumer, call: SessionCall): Promise<Subscription> {
+    await this.#requireWork(call);
+    return await StoredSubscription.open(this.#leaders, consumer, call);
+  }
+
+  getter(events: DeliveryEvents, call: SessionCall): Getter {
+    return new StoredGetter(this.#leaders, events, call);
+  }
+
+  count(call: SessionCall): Promise<QueueCounts> {
+    return this.#count(false, call);
+  }
+
+  /** Like `count`, for a declaration: the time of `x-expires` begins again. */
+  touch(call: SessionCall): Promise<QueueCounts> {
+    return this.#count(true, call);
+  }
+
+  awaitDeadLetters(call: SessionCall): Promise<boolean> {
+    return awaitDeadLetters(this.#leaders, call);
+  }
+
+  async purge(call: SessionCall): Promise<number> {
+    await this.#requireWork(call);
+    await this.#leaders.earlier("addingReady");
+    return sumOf(await this.#leaders.askAll({ kind: "purge" }, call.signal), (count) => count);
+  }
+
+  /** Decides a deletion with conditions. Partition 0 has every consumer. The others are only counted, because an adopted topic keeps its records. */
+  async close({ ifUnused, ifEmpty }: QueueDeletion, call: SessionCall): Promise<PartitionAnswer<"close">> {
+    const leaders = this.#leaders;
+    await leaders.earlier("all");
+    const waitMs = Math.min(call.remainingMs(), amqpLimits.leaderWaitMs);
+    const others = await Promise.all(leaders.partitions.slice(1).map((at) => leaders.ask(at, { kind: "count", isUse: false }, call.signal, waitMs)));
+    const elsewhere = sumOf(others, ({ ready }) => ready);
+    if (ifEmpty && elsewhere > 0) return "not empty";
+    const answer = await leaders.ask(0, { kind: "close", ifUnused, ifEmpty }, call.signal, waitMs);
+    return typeof answer === "string" ? answer : { ...answer, ready: answer.ready + elsewhere };
+  }
+
+  #refusalAfterDeletion(): QuireError | undefined {
+    return this.wasDeletedEmpty ? amqpQueueNotFound(this.spec) : undefined;
+  }
+
+  async #count(isUse: boolean, call: SessionCall): Promise<QueueCounts> {
+    await this.#leaders.earlier("all");
+    const counts = await this.#leaders.askAll({ kind: "count", isUse }, call.signal, Math.min(call.remainingMs(), amqpLimits.leaderWaitMs));
+    return {
+      ready: sumOf(counts, ({ ready }) => ready),
+      unacknowledged: sumOf(counts, ({ unacknowledged }) => unacknowledged),
+      // Each consumer joins every partition.
+      consumers: counts[0]?.consumers ?? 0,
+    };
+  }
+
+  /** An adopted topic has rules of its own. */
+  #requireWork(call: SessionCall): Promise<void> | undefined {
+    const { group, info } = this.#leaders;
+    return topicCall(call, info).require(toWork(group.topic, group.name));
+  }
+}

@@ -1,0 +1,208 @@
+import { QuireError } from "../../../../base/errors.js";
+import { limits } from "../../../../base/limits.js";
+import type { Timer } from "../../../../base/ports.js";
+import type { LeaseDelivery, LeasedOffsets, Outcome } from "../../../../core/broker/queues/queues-port.js";
+import { termOfLease } from "../../../../core/broker/queues/state/lease-id.js";
+import { type Work, type WorkTaker, work } from "../../../../server/routing/streams/work.js";
+import type { SessionCall } from "../../../../server/security/session-call.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
+import { describeObject } from "../../model/amqp-refusals.js";
+import { amqpWorkerId } from "../../model/worker-id.js";
+import type { Delivery, DeliverySource, Disposition } from "../amqp-queue.js";
+import { topicCall } from "../own-call.js";
+import { byLease, HeldDeliveries, type HeldLease, jobsOf } from "./held-deliveries.js";
+import { isGone, type QueueLeaders } from "./queue-leaders.js";
+
+const OUTCOMES = { ack: "done", requeue: "retry", reject: "deadLetter", release: "release" } as const satisfies Record<Disposition, Outcome>;
+
+const areTransacted = ({ transacted }: HeldLease, offsets: readonly number[]): boolean => offsets.every((offset) => transacted?.has(offset) === true);
+
+/** A consumer or a getter, as its worker sees it. */
+export interface WorkerUser {
+  readonly description: string;
+  readonly room: number;
+  /** If true, the leaders get no credit, and send only the messages that are asked for. Otherwise `deliver` may exceed a room that has shrunk. */
+  readonly asksForEach: boolean;
+  deliver(deliveries: readonly Delivery[]): void;
+  /** A leader or a link has changed. */
+  relinked(): void;
+  /** Called periodically, and after results. */
+  holdsNothing(why: "renewal" | "result"): void;
+  lost(error: QuireError): void;
+  /** The worker has stopped by itself. */
+  ended(error: QuireError): void;
+}
+
+/** The worker behind a consumer or a getter. It holds the leases of unsettled deliveries, and renews them until it is closed. */
+export class StoredWorker implements WorkTaker, Omit<DeliverySource, "close"> {
+  readonly workerId: string;
+  readonly leaseMs = amqpLimits.leaseMs;
+  readonly countsUnreceived = true;
+  readonly work: Work;
+  readonly #queue: QueueLeaders;
+  readonly #user: WorkerUser;
+  readonly #held = new HeldDeliveries();
+  readonly #stop = new AbortController();
+  readonly #renewals: Timer;
+  /** The results of one turn of the event loop. Those of one lease share a settlement. */
+  readonly #unsent = new Map<Disposition, { readonly offsets: Map<HeldLease, number[]>; readonly sent: Promise<void> }>();
+  #newestTerm = 0;
+
+  /** @throws QuireError QUEUE_NOT_FOUND, NOT_READY */
+  constructor(queue: QueueLeaders, user: WorkerUser, call: SessionCall) {
+    const { routing } = queue;
+    this.#queue = queue;
+    this.#user = user;
+    this.workerId = amqpWorkerId(routing.view.self, routing.random);
+    // The work outlives the call, because the unsettled deliveries must be requeued then.
+    this.work = work(routing, queue.group, this, { ...topicCall(call, queue.info), signal: this.signal });
+    this.#renewals = routing.clock.every(this.leaseMs / 3, () => {
+      this.work.renew();
+      if (this.#held.isEmpty) user.holdsNothing("renewal");
+    });
+  }
+
+  /** Aborted when the worker has stopped. */
+  get signal(): AbortSignal {
+    return this.#stop.signal;
+  }
+
+  get description(): string {
+    return this.#user.description.slice(0, limits.topicNameLength);
+  }
+
+  get room(): number {
+    return this.#user.room;
+  }
+
+  get isCongested(): boolean {
+    return this.#user.asksForEach || this.#user.room === 0;
+  }
+
+  get takesSurplus(): boolean {
+    return !this.#user.asksForEach;
+  }
+
+  get holdsNothing(): boolean {
+    return this.#held.isEmpty;
+  }
+
+  deliver(lease: LeaseDelivery): void {
+    this.#newestTerm = Math.max(this.#newestTerm, termOfLease(lease.leaseId));
+    this.#user.deliver(this.#held.add(lease, this.#queue.info));
+  }
+
+  /** A cancelled job must still be settled, and AMQP has no way to stop it. */
+  revoke(jobs: LeasedOffsets, why: "lost" | "cancelled"): void {
+    const lease = this.#held.find(jobs);
+    if (why === "lost" && lease !== undefined) this.#lose(lease, this.#held.remove(lease, jobs.offsets));
+  }
+
+  /** Reclaims the leases that the former leader may not have committed. This precedes the credit, so the new leader does not hand them out again. */
+  relinked(): void {
+    for (const lease of this.#held.all) void this.#send(lease, [...lease.offsets], "progress");
+    this.#user.relinked();
+  }
+
+  end(error: QuireError): void {
+    const hasLost = !this.#held.isEmpty && !isGone(error);
+    this.#halt();
+    if (hasLost) this.#user.lost(error);
+    this.#user.ended(error);
+  }
+
+  settle(deliveries: readonly Delivery[], disposition: Disposition): Promise<void> {
+    const unsent = this.#unsent.get(disposition) ?? {
+      offsets: new Map<HeldLease, number[]>(),
+      sent: this.#queue.track(
+        Promise.resolve().then(() => this.#flush(disposition)),
+        disposition === "requeue" || disposition === "release",
+        this,
+      ),
+    };
+    this.#unsent.set(disposition, unsent);
+    byLease(deliveries, unsent.offsets);
+    return unsent.sent;
+  }
+
+  /** A leader lets acknowledgements linger for up to 150 ms, or until a renewal follows them. */
+  hurry(): void {
+    this.work.renew();
+  }
+
+  /** Resolves when no message is on its way, and the queue has all results. */
+  quiet(): Promise<void> {
+    this.hurry();
+    return this.work.until("quiet", amqpLimits.leaveWaitMs);
+  }
+
+  progressOf(deliveries: readonly Delivery[]): ReturnType<NonNullable<DeliverySource["progressOf"]>> {
+    const { group } = this.#queue.info;
+    if (group === undefined || this.#queue.current() === undefined) return [];
+    return [...byLease(deliveries)].map(([lease, offsets]) => {
+      lease.transacted ??= new Set();
+      for (const offset of offsets) lease.transacted.add(offset);
+      return { group, partition: lease.partition, lease: lease.leaseId, offsets: jobsOf(lease, offsets).offsets };
+    });
+  }
+
+  /** Requeues the unsettled deliveries, and resolves when the queue has all results. The user must have no room. */
+  async requeueAll(): Promise<void> {
+    // Results of this turn come first.
+    await Promise.resolve();
+    const requeued = Promise.all(this.#held.all.map((lease) => this.#send(lease, this.#held.remove(lease, [...lease.offsets]), "retry")));
+    void this.#queue.track(requeued, true);
+    await this.quiet();
+  }
+
+  /** The worker must hold nothing, because its remaining jobs would count as never delivered. */
+  async stop(): Promise<void> {
+    await this.work.close(true);
+    this.#halt();
+  }
+
+  #halt(): void {
+    this.#renewals.cancel();
+    for (const lease of this.#held.all) this.#held.remove(lease, [...lease.offsets]);
+    this.#stop.abort(new QuireError("CANCELLED", "the consumer has closed"));
+  }
+
+  async #flush(disposition: Disposition): Promise<void> {
+    const leases = [...(this.#unsent.get(disposition)?.offsets ?? [])];
+    this.#unsent.delete(disposition);
+    await Promise.all(leases.map(([lease, offsets]) => this.#send(lease, this.#held.remove(lease, offsets), OUTCOMES[disposition])));
+    if (this.#held.isEmpty) this.#user.holdsNothing("result");
+  }
+
+  async #send(lease: HeldLease, offsets: readonly number[], outcome: Outcome): Promise<void> {
+    if (offsets.length === 0) return;
+    // A message that is back in the queue needs no requeue.
+    const mustCount = outcome === "done" || outcome === "deadLetter";
+    try {
+      const { lost } = await this.work.settle({ ...jobsOf(lease, offsets), outcome, error: "", delayMs: 0, progress: undefined });
+      if (mustCount) this.#lose(lease, lost);
+    } catch (thrown) {
+      if (!(thrown instanceof QuireError)) throw thrown;
+      // The work has ended, so the message may return. A close-ok must not hide that.
+      const isDeleted = isGone(thrown.cause instanceof QuireError ? thrown.cause : thrown) || this.#queue.current() === undefined;
+      if (mustCount && !isDeleted && !areTransacted(lease, offsets)) this.#user.lost(thrown);
+    }
+  }
+
+  /**
+   * A lease that a failover has lost closes no channel. Its messages are delivered again as `redelivered`, and a result for them changes nothing. The check is
+   * deferred, because a job is revoked just before it arrives under a lease of the next leader.
+   */
+  #lose(lease: HeldLease, offsets: readonly number[]): void {
+    if (areTransacted(lease, offsets)) return;
+    const { partition, leaseId } = lease;
+    void Promise.resolve().then(() => {
+      const { routing, info } = this.#queue;
+      const replicaSetId = routing.view.partition({ topic: info.topic, partition })?.replicaSetId;
+      const term = replicaSetId === undefined ? undefined : routing.view.leader(replicaSetId)?.term;
+      if (this.signal.aborted || term === undefined || termOfLease(leaseId) < Math.max(term, this.#newestTerm)) return;
+      const message = `${describeObject("queue", info)} has taken back unacknowledged messages, because its leader did not reach broker ${routing.view.self}`;
+      this.#user.lost(new QuireError("LEASE_LOST", `${message}; open a new channel`));
+    });
+  }
+}

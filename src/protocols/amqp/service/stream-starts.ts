@@ -1,0 +1,61 @@
+/** Turns `x-stream-offset` into offsets. They are fixed before `basic.consume-ok`, so that `next` includes every message that is published after it. */
+
+import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
+import { QuireError } from "../../../base/errors.js";
+import { topicNotFound } from "../../../base/refusals.js";
+import type { Position } from "../../../core/broker/data-plane-port.js";
+import { listOffsets } from "../../../server/routing/list-offsets.js";
+import type { Routing } from "../../../server/routing/routing.js";
+import { amqpLimits } from "../model/amqp-limits.js";
+import { describeObject, preconditionFailed } from "../model/amqp-refusals.js";
+import { type FieldTable, fieldOf, integerOf } from "../model/field-table.js";
+import { intervalMsOf } from "../model/interval.js";
+import type { StoredQueueInfo } from "../model/topology.js";
+
+export interface StreamStart {
+  /** An offset that the partition has, or its end. */
+  readonly readFrom: number;
+  /** The first offset that the consumer wants. It may be beyond the end. */
+  readonly deliverFrom: number;
+}
+
+/** Returns the start in each partition. @throws QuireError PRECONDITION_FAILED, TOPIC_NOT_FOUND */
+export async function startsOf(routing: Routing, stream: StoredQueueInfo, consumerArguments: FieldTable, call: CallContext): Promise<StreamStart[]> {
+  const field = fieldOf(consumerArguments, "x-stream-offset");
+  const text = field === undefined ? "next" : field.type === "S" ? field.value.toString() : "";
+  const given = integerOf(field);
+  const ageMs = intervalMsOf(text);
+  const at = async (position: Position) =>
+    (await offsetsAt(routing, stream.topic, position, call)).map((offset) => ({ readFrom: offset, deliverFrom: offset }));
+  const since = (timeMs: number) => at({ kind: "timestamp", timestampMs: Math.min(Math.max(0, timeMs), Number.MAX_SAFE_INTEGER) });
+  if (text === "first") return at({ kind: "earliest" });
+  if (text === "next") return at({ kind: "latest" });
+  if (field?.type === "T") return since(Number(field.value) * 1_000);
+  if (ageMs !== undefined) return since(routing.clock.wallMs() - ageMs);
+  if (text !== "last" && given === undefined) {
+    const expected = "expected first, last, next, an offset, a timestamp, or an interval such as 7D";
+    throw preconditionFailed(`invalid arg 'x-stream-offset' for ${describeObject("queue", stream)}: ${expected}`, stream);
+  }
+  return (await offsetRanges(routing, stream.topic, call)).map(({ earliest, latest }) => {
+    const deliverFrom = Math.max(earliest, given ?? latest - 1);
+    return { readFrom: Math.min(deliverFrom, latest), deliverFrom };
+  });
+}
+
+export async function offsetRanges(routing: Routing, topic: string, call: CallContext): Promise<{ readonly earliest: number; readonly latest: number }[]> {
+  const [starts, ends] = await Promise.all([offsetsAt(routing, topic, { kind: "earliest" }, call), offsetsAt(routing, topic, { kind: "latest" }, call)]);
+  return starts.map((earliest, partition) => ({ earliest, latest: Math.max(earliest, ends[partition] ?? 0) }));
+}
+
+/** Returns one offset for each partition. */
+export async function offsetsAt(routing: Routing, topic: string, position: Position, call: CallContext): Promise<number[]> {
+  const queries = routing.view.topic(topic)?.assignments.map(({ partition }) => ({ topic, partition, position }));
+  if (queries === undefined) throw topicNotFound(topic);
+  const remainingMs = countdown(routing.clock, Math.min(call.remainingMs(), amqpLimits.streamLookupMs));
+  // The caller's rules concern the queue, so the leader must not check them for the topic.
+  const outcomes = await listOffsets(routing, queries, ownCall(remainingMs, call.signal));
+  return outcomes.map((outcome) => {
+    if (outcome instanceof QuireError) throw outcome;
+    return outcome.offset;
+  });
+}

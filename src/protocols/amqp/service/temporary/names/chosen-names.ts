@@ -1,0 +1,45 @@
+import type { NodeId } from "../../../../../base/ids.js";
+import { notConnected } from "../../../../../base/refusals.js";
+import { Dialer, type GuestLink } from "../relay/dialer.js";
+import type { Claim, ClaimAnswer } from "../relay/notes.js";
+import { notReady, within } from "../retries.js";
+import type { TemporaryParts } from "../temporary-parts.js";
+import { NameGrants } from "./name-grants.js";
+import { NameLeases } from "./name-leases.js";
+
+/** Connects this broker's leases with the controller, and its grants with the holders. */
+export class ChosenNames {
+  readonly grants: NameGrants;
+  readonly leases: NameLeases;
+  readonly #parts: TemporaryParts;
+  readonly #dialers = new Map<NodeId, Dialer>();
+
+  constructor(parts: TemporaryParts, lost: (key: string) => void) {
+    this.#parts = parts;
+    this.leases = new NameLeases(parts, { send: (claim) => this.#send(claim), lost });
+    this.grants = new NameGrants(parts, async (broker, term) =>
+      broker === parts.routing.view.self ? this.leases.report(term) : this.#linkTo(broker).ask({ kind: "collect", term }),
+    );
+  }
+
+  close(): void {
+    for (const dialer of this.#dialers.values()) dialer.close();
+  }
+
+  /** Gives up on a controller in time to renew the lease at its successor. */
+  async #send(claim: Claim): Promise<ClaimAnswer | null> {
+    const { routing, leaseMs } = this.#parts;
+    const { controller, self } = routing.view;
+    if (controller === undefined) throw notReady("the cluster has no controller");
+    const answer = controller === self ? this.grants.answer(claim) : this.#linkTo(controller).ask({ kind: "claim", ...claim });
+    return (await within(routing.clock, leaseMs / 3, answer)) ?? null;
+  }
+
+  #linkTo(nodeId: NodeId): GuestLink {
+    const dialer = this.#dialers.get(nodeId) ?? new Dialer(this.#parts.routing, { nodeId, lane: "names" });
+    this.#dialers.set(nodeId, dialer);
+    const link = dialer.connect();
+    if (link === undefined) throw notConnected(nodeId);
+    return link;
+  }
+}

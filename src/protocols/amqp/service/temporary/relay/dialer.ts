@@ -1,0 +1,51 @@
+import { QuireError } from "../../../../../base/errors.js";
+import { AMQP_LEVEL } from "../../../../../base/feature-level.js";
+import type { NodeId } from "../../../../../base/ids.js";
+import { temporaryLimits } from "../../../model/amqp-limits.js";
+import type { TemporaryRouting } from "../temporary-parts.js";
+import { Link, type LinkEvents } from "./link.js";
+import type { GuestNotes, Lane, OwnerNotes } from "./notes.js";
+
+export type GuestLink = Link<GuestNotes, OwnerNotes>;
+
+export const stopping = (): QuireError => new QuireError("SHUTTING_DOWN", "this broker is shutting down");
+
+/** Keeps at most one link to another broker, and opens it when it is needed. */
+export class Dialer {
+  link: GuestLink | undefined;
+  readonly #routing: TemporaryRouting;
+  readonly #to: { readonly nodeId: NodeId; readonly lane: Lane };
+  readonly #events: LinkEvents<OwnerNotes>;
+  #nextDialMs = Number.NEGATIVE_INFINITY;
+
+  constructor(routing: TemporaryRouting, to: { readonly nodeId: NodeId; readonly lane: Lane }, events: LinkEvents<OwnerNotes> = { receive() {}, ended() {} }) {
+    this.#routing = routing;
+    this.#to = to;
+    this.#events = events;
+  }
+
+  /** Returns undefined if the broker is not connected, or the last link has failed at once. A new link accepts notes before it is up. */
+  connect(): GuestLink | undefined {
+    if (this.link !== undefined) return this.link;
+    const { view, clock, relay } = this.#routing;
+    const { nodeId, lane } = this.#to;
+    const broker = (view.featureLevelOf(nodeId) ?? 0) >= AMQP_LEVEL && view.isAlive(nodeId) ? view.broker(nodeId) : undefined;
+    if (relay === undefined || broker === undefined || clock.monotonicMs() < this.#nextDialMs) return undefined;
+    this.#nextDialMs = clock.monotonicMs() + temporaryLimits.redialMs;
+    const link: GuestLink = new Link(clock, relay.pipeTo(broker), {
+      ...this.#events,
+      ended: (error) => {
+        this.link = undefined;
+        this.#events.ended(error);
+      },
+    });
+    link.tell({ kind: "hello", from: view.self, lane });
+    this.link = link;
+    return link;
+  }
+
+  close(): void {
+    this.#nextDialMs = Number.POSITIVE_INFINITY;
+    this.link?.close(stopping());
+  }
+}

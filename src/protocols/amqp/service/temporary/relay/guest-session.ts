@@ -1,0 +1,108 @@
+import type { OpenBytePipe } from "../../../../../base/byte-pipe.js";
+import type { Clock } from "../../../../../base/ports.js";
+import { toOutcome } from "../../../../../server/routing/peer-outcome.js";
+import { amqpQueueNotFound } from "../../../model/amqp-refusals.js";
+import { unpack } from "../../../model/packed.js";
+import type { ListedConsumers } from "../../listed-consumers.js";
+import type { NameGrants } from "../names/name-grants.js";
+import type { NameLeases } from "../names/name-leases.js";
+import { nameOfKey } from "../names/queue-names.js";
+import type { OwnQueues } from "../own-queues.js";
+import type { MemoryQueue } from "../queue/memory-queue.js";
+import type { PackedMessage } from "../queue/packed-message.js";
+import type { OwnerLink } from "./followers.js";
+import { GuestSources } from "./guest-sources.js";
+import { Link, unknownNote } from "./link.js";
+import type { GuestNotes, Note, QueueAddress } from "./notes.js";
+
+export interface GuestSessionOptions {
+  readonly clock: Clock;
+  readonly own: OwnQueues;
+  readonly consumers: ListedConsumers;
+  readonly grants: NameGrants;
+  readonly leases: NameLeases;
+  /** Finds a queue or a reply address. */
+  find(address: QueueAddress): MemoryQueue | undefined;
+  greeted(session: GuestSession): void;
+  ended(session: GuestSession): void;
+}
+
+/** Answers the link that another broker has opened. */
+export class GuestSession {
+  readonly link: OwnerLink;
+  /** Undefined until the first note. */
+  hello: Note<GuestNotes, "hello"> | undefined;
+  readonly #options: GuestSessionOptions;
+  readonly #sources: GuestSources;
+
+  constructor(options: GuestSessionOptions, pipe: OpenBytePipe) {
+    this.#options = options;
+    this.link = new Link(options.clock, pipe, {
+      receive: (note, messages) => this.#answer(note, messages),
+      drained: () => this.#sources.resume(),
+      ended: () => {
+        options.ended(this);
+        options.own.followers.remove(this.link);
+        this.#sources.end();
+      },
+    });
+    this.#sources = new GuestSources(this.link);
+  }
+
+  #answer(note: Note<GuestNotes>, messages: readonly PackedMessage[]): unknown {
+    const { own, grants, leases, find } = this.#options;
+    switch (note.kind) {
+      case "hello":
+        this.hello = note;
+        this.#options.greeted(this);
+        return note.lane === "queues" ? own.addFollower(this.link) : undefined;
+      case "ping":
+        return own.followers.pinged(this.link);
+      case "publish":
+        return publish(find(note.queue), note, messages);
+      case "consume":
+        return this.#sources.consume(this.#queueOf(note), note);
+      case "credit":
+        return this.#sources.credit(note);
+      case "cancel":
+        return this.#sources.cancel(note);
+      case "get":
+        return this.#sources.get(this.#queueOf(note), note.source);
+      case "settle":
+        return this.#sources.settle(note.tags, note.disposition);
+      case "count":
+        return this.#queueOf(note).counts;
+      case "countAll":
+        return [...own.all()].filter(({ queue }) => queue.spec.vhost === note.vhost).map(({ id, queue }) => [id, queue.counts]);
+      case "consumers":
+        return this.#options.consumers.of(note.vhost);
+      case "purge":
+        return this.#queueOf(note).purge();
+      case "touch":
+        return this.#queueOf(note).touch();
+      case "delete":
+        return own.delete(this.#queueOf(note), note);
+      case "bind":
+        return own.setBinding(this.#queueOf(note), unpack(note.binding), note.isBound);
+      case "claim":
+        return grants.answer(note);
+      case "collect":
+        return leases.report(note.term);
+      default:
+        throw unknownNote(note);
+    }
+  }
+
+  #queueOf(note: { readonly queue: QueueAddress }): MemoryQueue {
+    const queue = this.#options.find(note.queue);
+    if (queue === undefined) throw amqpQueueNotFound(nameOfKey(note.queue.key));
+    return queue;
+  }
+}
+
+function publish(queue: MemoryQueue | undefined, { delays }: Note<GuestNotes, "publish">, messages: readonly PackedMessage[]): GuestNotes["publish"]["answer"] {
+  return messages.flatMap((message, position) => {
+    const refusal = queue?.accept(message, delays[position] ?? 0);
+    return refusal === undefined ? [] : [[position, toOutcome(refusal)] as const];
+  });
+}

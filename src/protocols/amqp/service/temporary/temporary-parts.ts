@@ -1,0 +1,37 @@
+import type { OpenBytePipe } from "../../../../base/byte-pipe.js";
+import type { Clock, Random } from "../../../../base/ports.js";
+import type { QueuesAdmin } from "../../../../core/cluster/queue-info.js";
+import type { BrokerInfo, ClusterView } from "../../../../core/cluster/view.js";
+import type { AmqpQueue } from "../amqp-queue.js";
+import type { DyingMessage } from "../dead-letters/send-dead-letters.js";
+import type { SendLetters } from "./queue/dying-messages.js";
+import type { MemoryBudget } from "./queue/memory-budget.js";
+import type { BindingWatcher, StoredTopology } from "./temporary-port.js";
+
+export interface RelayOptions {
+  pipeTo(broker: BrokerInfo): OpenBytePipe;
+  /** The lease of a name must outlast an election. */
+  readonly electionTimeoutMs: number;
+}
+
+/** The parts of `Routing` that temporary queues use. */
+export interface TemporaryRouting {
+  readonly view: Pick<ClusterView, "self" | "controller" | "featureLevel" | "featureLevelOf" | "brokers" | "broker" | "isAlive" | "leader" | "watch">;
+  readonly queuesAdmin: Pick<QueuesAdmin, "controllerTerm" | "confirmController">;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Without it, this broker sees no queue of another one. */
+  readonly relay: RelayOptions | undefined;
+}
+
+/** The services that the classes of this folder share. */
+export interface TemporaryParts {
+  readonly routing: TemporaryRouting;
+  readonly stored: StoredTopology;
+  /** Identifies this process. */
+  readonly start: string;
+  readonly leaseMs: number;
+  readonly budget: MemoryBudget;
+  readonly feed: BindingWatcher;
+  sendLetters(queue: AmqpQueue, letters: readonly DyingMessage[]): ReturnType<SendLetters>;
+}

@@ -1,0 +1,126 @@
+/** Writes messages to the topic of a stored queue or a stream. */
+
+import { QuireError, toQuireError } from "../../../base/errors.js";
+import { KIB, queueLimits } from "../../../base/limits.js";
+import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
+import { compactionOf } from "../../../base/topics/cleanup.js";
+import type { PlainRecord } from "../../../server/routing/append.js";
+import type { Routing } from "../../../server/routing/routing.js";
+import { write } from "../../../server/routing/streams/write.js";
+import { NO_QUOTA } from "../../../server/security/quotas/call-quota.js";
+import type { SessionCall } from "../../../server/security/session-call.js";
+import { isSourceTopic, orderRefusal } from "../../mqtt/model/subscriber-options.js";
+import { recordOfMessage } from "../model/message-record.js";
+import { levelOf } from "../model/priority-level.js";
+import { bytesOf } from "../model/short-text.js";
+import type { StoredQueueInfo } from "../model/topology.js";
+import { NO_REFUSALS, type Published, type Refusals } from "./amqp-queue.js";
+import { hasLeftMqtt } from "./dead-letters/has-left-mqtt.js";
+import { sendDeadLetters } from "./dead-letters/send-dead-letters.js";
+import { topicCall } from "./own-call.js";
+
+/** The size up to which messages share a write. The writer joins writes again, so larger ones would gain little. */
+const WRITE_BYTES = 256 * KIB;
+/** More than the encoding adds to a record or a header. */
+const OVERHEAD_BYTES = 16;
+
+/**
+ * Implements `AmqpQueue.publish`. `queue` is undefined after its deletion.
+ *
+ * A message that the deletion overtakes counts as deleted with the queue, whatever its write ends with. That does not hold if this broker was behind: the
+ * deletion may then have preceded the publish, and the message may belong in a successor. Nor does it hold if `refusalAfterDeletion` returns an error.
+ */
+export async function publishToTopic(
+  routing: Routing,
+  queue: StoredQueueInfo | undefined,
+  messages: readonly Published[],
+  call: SessionCall,
+  refusalAfterDeletion?: () => QuireError | undefined,
+): Promise<Refusals> {
+  if (queue === undefined) return refuseAll(messages.keys(), refusalAfterDeletion?.());
+  const writing = { ...topicCall(call, queue), ...NO_QUOTA };
+  const records = recordsFor(routing, queue, messages);
+  const topic = routing.view.topic(queue.topic);
+  // Dead letters are not checked earlier, and the leader refuses a write as a whole.
+  const isOneByOne = isSourceTopic(routing.view.mqtt, queue.topic) && messages.some((each) => topicRefusal(routing, queue, each) !== undefined);
+  const bytesMax = isOneByOne ? 0 : Math.min(WRITE_BYTES, topic?.settings.batchBytesMax ?? WRITE_BYTES);
+  const refusals = new Map<number, QuireError>();
+  const wasCurrent = routing.amqp.topology.isCurrent;
+  await Promise.all(
+    splitRecords(records, bytesMax).map(async ({ first, part }) => {
+      try {
+        for (const { positions, outcome } of await write(routing, queue.topic, part, writing, { topicId: topic?.topicId, mayOverflow: true })) {
+          if (outcome instanceof QuireError) for (const position of positions) refusals.set(first + position, outcome);
+        }
+      } catch (thrown) {
+        const error = toQuireError(thrown);
+        for (const position of part.keys()) refusals.set(first + position, error);
+      }
+    }),
+  );
+  if (refusals.size === 0) return NO_REFUSALS;
+  if (wasCurrent && routing.view.amqp.queue(queue)?.id !== queue.id) return refuseAll(refusals.keys(), refusalAfterDeletion?.());
+  if (queue.rules.overflow === "reject-publish-dlx") await deadLetterOverflow(routing, queue, messages, refusals);
+  return refusals;
+}
+
+const refuseAll = (positions: Iterable<number>, error: QuireError | undefined): Refusals =>
+  error === undefined ? NO_REFUSALS : new Map(Array.from(positions, (position) => [position, error]));
+
+/** A message keeps its QUEUE_FULL only if its dead letter is confirmed, because the source of a dead letter then stops sending it. */
+async function deadLetterOverflow(routing: Routing, queue: StoredQueueInfo, messages: readonly Published[], refusals: Map<number, QuireError>): Promise<void> {
+  const positions = [...messages.keys()].filter((position) => refusals.get(position)?.reason === "QUEUE_FULL");
+  const letters = positions.map((position) => ({ message: (messages[position] as Published).message, reason: "maxlen" as const }));
+  const current = routing.view.amqp.queue(queue) ?? queue;
+  const failures = await sendDeadLetters(routing, current, current.rules, letters).catch(
+    (thrown) => new Map(positions.map((_, at) => [at, toQuireError(thrown)])),
+  );
+  for (const [at, error] of failures) refusals.set(positions[at] as number, error);
+}
+
+export function recordsFor({ view }: Routing, queue: StoredQueueInfo, messages: readonly Published[]): PlainRecord[] {
+  const topic = queue.ownsTopic ? undefined : view.topic(queue.topic);
+  // In a topic of MQTT, the key is the name under which devices get the message.
+  const isMapped = isSourceTopic(view.mqtt, queue.topic);
+  const isKeyed = isMapped || (topic !== undefined && (topic.partitions > 1 || compactionOf(topic.settings) !== undefined));
+  return messages.map((published) => {
+    const { value, headers } = published.record ?? recordOfMessage(published.message);
+    const { routingKey } = published.message;
+    // A stream ignores the options, but its topic may have queue groups too.
+    const job = jobOf(queue, published);
+    const hasKey = isKeyed && routingKey !== "" && !(isMapped && hasLeftMqtt(view, queue.vhost, published.message));
+    return hasKey ? { key: bytesOf(routingKey), value, headers, job } : { value, headers, job };
+  });
+}
+
+/** Implements `AmqpQueue.refusalOf`. */
+export function topicRefusal({ view, time, mqttBroker }: Routing, queue: StoredQueueInfo, published: Published): QuireError | undefined {
+  const job = isSourceTopic(view.mqtt, queue.topic) && mqttBroker.strictMessages ? jobOf(queue, published) : null;
+  if (job === null || hasLeftMqtt(view, queue.vhost, published.message)) return undefined;
+  return orderRefusal(view.mqtt, { topic: queue.topic, key: bytesOf(published.message.routingKey), nowMs: time.now().latestMs }, job);
+}
+
+function jobOf({ rules }: StoredQueueInfo, { message: { properties }, delayMs }: Published): JobOptions | null {
+  const priority = levelOf(properties.priority, rules.priorityMax);
+  const ttlMs = Number.parseInt(properties.expiration ?? "", 10);
+  if (ttlMs >= 0) return { ...NO_JOB_OPTIONS, priority, delayMs, ttlMs: Math.min(ttlMs, queueLimits.ttlMs) };
+  return priority === 0 && delayMs === 0 ? null : { ...NO_JOB_OPTIONS, priority, delayMs };
+}
+
+/** Returns parts of at most `bytesMax`, in order. A larger record is a part of its own. */
+export function splitRecords(records: readonly PlainRecord[], bytesMax: number): { readonly first: number; readonly part: PlainRecord[] }[] {
+  const parts: { first: number; part: PlainRecord[] }[] = [];
+  let room = 0;
+  records.forEach((record, first) => {
+    // A code unit of a name takes at most three bytes.
+    let bytes = OVERHEAD_BYTES + (record.key?.length ?? 0) + (record.value?.length ?? 0);
+    for (const { key, value } of record.headers) bytes += OVERHEAD_BYTES + 3 * key.length + value.length;
+    if (bytes > room) {
+      parts.push({ first, part: [] });
+      room = bytesMax;
+    }
+    parts.at(-1)?.part.push(record);
+    room -= bytes;
+  });
+  return parts;
+}

@@ -1,0 +1,116 @@
+import type { Authors } from "../../../base/access/authors.js";
+import type { CallContext } from "../../../base/call-context.js";
+import type { QuireError } from "../../../base/errors.js";
+import type { Closure } from "../../../core/broker/queues/state/amqp-group-state.js";
+import type { SessionCall } from "../../../server/security/session-call.js";
+import type { AmqpMessage } from "../model/message.js";
+import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeInfo, ExchangeSpec, PolicySpec, QueueType } from "../model/topology.js";
+import type { ExistingTopic } from "../state/amqp-info.js";
+import type { AmqpQueue, QueueCounts } from "./amqp-queue.js";
+
+/** The virtual hosts with their stored and temporary objects, as this broker knows them. Nothing here checks the permissions of a caller. */
+export interface TopologyView {
+  vhosts(): readonly string[];
+  hasVhost(vhost: string): boolean;
+  defaultQueueType(vhost: string): QueueType | undefined;
+  /** The default exchange has the empty name. */
+  exchange(at: AmqpName): ExchangeInfo | undefined;
+  queue(at: AmqpName): AmqpQueue | undefined;
+  exchanges(vhost: string): readonly ExchangeInfo[];
+  queues(vhost: string): readonly AmqpQueue[];
+  /** Without the implicit bindings of the default exchange. */
+  bindings(vhost: string): readonly BindingSpec[];
+  policies(vhost: string): readonly PolicySpec[];
+  /** Follows the bindings with the routing key, `CC` and `BCC`, and the alternate exchanges. @param origin the queue that a dead letter has left */
+  route(exchange: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Route;
+  /**
+   * Undefined if this broker has every change that was confirmed to a client, as it usually does. Otherwise the caller must wait for the promise before it
+   * routes, or reports an object as missing.
+   *
+   * @param isConfirmed whether the caller may confirm a message as unroutable
+   * @throws QuireError NOT_READY
+   */
+  catchUp(context: CallContext, isConfirmed?: boolean): Promise<void> | undefined;
+  /**
+   * Like `catchUp`, but never rejects, and does not wait while the controller is out of reach, so that publishes go on. The caller may then deliver a message,
+   * but needs `catchUp` before it reports one as unroutable.
+   */
+  catchUpIfPossible(context: CallContext): Promise<void> | undefined;
+  /** Precedes the routing of a message that is to be confirmed. See `ConfirmNeeds`. @throws QuireError NOT_READY */
+  catchUpToConfirm(context: CallContext): Promise<void> | undefined;
+}
+
+/**
+ * The setting `amqp.confirmNeeds`: the brokers that must vouch for this broker's bindings before it confirms a message. The controller knows the stored ones.
+ * Only its owner knows those of a temporary queue, and an owner that is cut off looks like one that has failed.
+ */
+export type ConfirmNeeds = "nothing" | "controller" | "all-brokers";
+
+export interface Route {
+  /** Each queue once. */
+  readonly queues: readonly AmqpQueue[];
+  /** The queues that were reached only through a delaying exchange. They are among `queues`. */
+  readonly delayed: ReadonlySet<AmqpQueue>;
+  /** The exchanges that the message has passed. Absent for the default exchange. */
+  readonly exchanges?: Iterable<ExchangeInfo>;
+  /** Set if a binding or an alternate exchange was left out, because its authors lack a permission. A dead letter without a queue must then wait. */
+  readonly suspended?: QuireError | undefined;
+  /** Like `suspended`, during `amqp.suspendedRouteMs`. The message must then be refused if its sender can keep it. */
+  readonly held?: QuireError | undefined;
+}
+
+/** The request of a client. Its connection is known by an id that is unique in the cluster, and its exclusive queues end with `closed`. */
+export interface TopologyCall {
+  readonly call: SessionCall;
+  /** Undefined for an operator's request, which may delete an exclusive queue but not declare one. */
+  readonly connection: { readonly id: string; readonly closed: AbortSignal } | undefined;
+  /** From a restore. They take the place of the caller as the authors of a route. */
+  readonly authors?: Authors;
+}
+
+export interface DeclaredQueue {
+  readonly queue: AmqpQueue;
+  readonly counts: QueueCounts;
+}
+
+export interface QueueDeletion {
+  readonly ifUnused: boolean;
+  readonly ifEmpty: boolean;
+  /** Deletes only the stored queue with this id. */
+  readonly id?: number;
+  /** Present if the queue's leader has decided the deletion already. */
+  readonly closure?: Closure;
+}
+
+/**
+ * Changes the topology with RabbitMQ's checks and permissions. Each method is idempotent, and resolves when all connected brokers know the change.
+ *
+ * @throws QuireError VHOST_NOT_FOUND, EXCHANGE_NOT_FOUND, QUEUE_NOT_FOUND, QUEUE_LOCKED, PRECONDITION_FAILED, PERMISSION_DENIED
+ */
+export interface TopologyAdmin {
+  /** `defaultQueueType` also changes a virtual host that exists. */
+  createVhost(vhost: string, by: TopologyCall, defaultQueueType?: QueueType): Promise<void>;
+  deleteVhost(vhost: string, by: TopologyCall): Promise<void>;
+  declareExchange(spec: ExchangeSpec, by: TopologyCall): Promise<void>;
+  deleteExchange(at: AmqpName, options: { readonly ifUnused: boolean }, by: TopologyCall): Promise<void>;
+  /** An empty name lets the broker choose one. */
+  declareQueue(spec: AmqpQueueSpec, by: TopologyCall): Promise<DeclaredQueue>;
+  /** Declares a queue on a topic and a group that a restore has brought back. The counts are 0. */
+  attachQueue(spec: AmqpQueueSpec, existing: ExistingTopic, by: TopologyCall): Promise<DeclaredQueue>;
+  /** These two are passive declarations. */
+  inspectExchange(at: AmqpName, by: TopologyCall): Promise<ExchangeInfo>;
+  inspectQueue(at: AmqpName, by: TopologyCall): Promise<DeclaredQueue>;
+  /** Returns the number of ready messages that the queue had. */
+  deleteQueue(at: AmqpName, options: QueueDeletion, by: TopologyCall): Promise<number>;
+  bind(binding: BindingSpec, by: TopologyCall): Promise<void>;
+  unbind(binding: BindingSpec, by: TopologyCall): Promise<void>;
+  setPolicy(policy: PolicySpec, by: TopologyCall): Promise<void>;
+  deletePolicy(at: AmqpName, by: TopologyCall): Promise<void>;
+  /** Returns a queue for consuming, purging or counting. Checks `read` if the use needs it, and that an exclusive queue belongs to the connection. */
+  useQueue(at: AmqpName, use: "read" | "describe", by: TopologyCall): Promise<AmqpQueue>;
+}
+
+export interface Topology extends TopologyView, TopologyAdmin {
+  /** Whether this broker is known to have every confirmed change of the stored objects. */
+  readonly isCurrent: boolean;
+}

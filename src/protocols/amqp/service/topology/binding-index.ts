@@ -1,0 +1,87 @@
+/** Finds the bindings of one exchange that match a message. Each type of exchange has its own index. */
+import { SetsByKey } from "../../../../base/algorithms/sets-by-key.js";
+import { comparableOf } from "../../model/equivalence.js";
+import type { RoutingType } from "../../model/exchange-rules.js";
+import { type FieldTable, fieldOf, stringOf } from "../../model/field-table.js";
+import type { StoredBinding } from "../../state/amqp-info.js";
+import type { AmqpQueue } from "../amqp-queue.js";
+import { TopicTrie } from "./topic-trie.js";
+
+/** A stored binding, or that of a temporary queue. */
+export interface Binding extends StoredBinding {
+  readonly queue?: AmqpQueue;
+}
+
+export interface BindingIndex {
+  add(binding: Binding): void;
+  delete(binding: Binding): void;
+  /** Adds the matching bindings to `found`, each once. */
+  match(keys: readonly string[], headers: FieldTable | undefined, found: Binding[]): void;
+}
+
+function directIndex(): BindingIndex {
+  const byKey = new SetsByKey<string, Binding>();
+  return {
+    add: (binding) => byKey.add(binding.routingKey, binding),
+    delete: (binding) => byKey.delete(binding.routingKey, binding),
+    match(keys, _headers, found) {
+      for (const key of keys) for (const binding of byKey.get(key)) found.push(binding);
+    },
+  };
+}
+
+function fanoutIndex(): BindingIndex {
+  const all = new Set<Binding>();
+  return {
+    add: (binding) => all.add(binding),
+    delete: (binding) => all.delete(binding),
+    match(_keys, _headers, found) {
+      for (const binding of all) found.push(binding);
+    },
+  };
+}
+
+function topicIndex(): BindingIndex {
+  const trie = new TopicTrie<Binding>();
+  return {
+    add: (binding) => trie.add(binding.routingKey, binding),
+    delete: (binding) => trie.delete(binding.routingKey, binding),
+    match(keys, _headers, found) {
+      // Thousands of keys in `CC` could each match thousands of bindings.
+      const matched = keys.length > 1 ? new Set<object>() : undefined;
+      for (const key of keys) trie.match(key, found, matched);
+    },
+  };
+}
+
+/** Returns the comparable value of a message's header, or undefined if the message lacks it. */
+type HeaderValue = (name: string) => string | undefined;
+
+function headersIndex(): BindingIndex {
+  const tests = new Map<Binding, (value: HeaderValue) => boolean>();
+  return {
+    add: (binding) => tests.set(binding, headersTest(binding.arguments)),
+    delete: (binding) => tests.delete(binding),
+    match(_keys, headers = [], found) {
+      const values = new Map(headers.toReversed().map(([name, field]) => [name, comparableOf(field)]));
+      const value: HeaderValue = (name) => values.get(name);
+      for (const [binding, test] of tests) if (test(value)) found.push(binding);
+    },
+  };
+}
+
+/** An argument without a value asks only that the header is present. */
+function headersTest(table: FieldTable): (value: HeaderValue) => boolean {
+  const mode = stringOf(fieldOf(table, "x-match")) ?? "all";
+  const counted = table.filter(([name]) => (mode.endsWith("-with-x") ? name !== "x-match" : !name.startsWith("x-")));
+  const wanted = counted.map(([name, field]) => ({ name, comparable: field.type === "V" ? undefined : comparableOf(field) }));
+  const quantifier = mode.startsWith("any") ? "some" : "every";
+  return (value) => wanted[quantifier](({ name, comparable }) => (comparable === undefined ? value(name) !== undefined : value(name) === comparable));
+}
+
+export const CREATE_INDEX: Readonly<Record<RoutingType, () => BindingIndex>> = {
+  direct: directIndex,
+  fanout: fanoutIndex,
+  topic: topicIndex,
+  headers: headersIndex,
+};

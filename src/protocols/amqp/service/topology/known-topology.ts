@@ -1,0 +1,159 @@
+import type { CallContext } from "../../../../base/call-context.js";
+import { toRefusal } from "../../../../server/routing/peer-outcome.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { AmqpMessage } from "../../model/message.js";
+import type { AmqpName, BindingSpec, ExchangeInfo, PolicySpec, QueueType, StoredQueueInfo } from "../../model/topology.js";
+import type { AmqpChange, AmqpView } from "../../state/amqp-info.js";
+import type { AmqpQueue } from "../amqp-queue.js";
+import { RouteRights } from "../rights/route-rights.js";
+import { StoredQueue } from "../stored/stored-queue.js";
+import { StreamQueue } from "../stream-queue.js";
+import type { TemporaryQueues } from "../temporary/temporary-port.js";
+import type { Route, TopologyView } from "../topology-port.js";
+import { AutoDelete } from "./auto-delete.js";
+import { MetadataLease } from "./metadata-lease.js";
+import { Router } from "./router.js";
+import { StoredChanges } from "./stored-changes.js";
+
+/** Joins the stored objects and the temporary queues, and keeps the router up to date with both. */
+export class KnownTopology implements TopologyView {
+  readonly routing: Routing;
+  readonly temporary: TemporaryQueues;
+  readonly router: Router;
+  readonly changes: StoredChanges;
+  readonly autoDelete: AutoDelete;
+  readonly #stored: AmqpView;
+  readonly #lease: MetadataLease;
+  /** The stored queues that were used on this broker, by id. */
+  readonly #queues = new Map<number, { readonly queue: AmqpQueue; readonly current: () => StoredQueueInfo | undefined }>();
+
+  constructor(routing: Routing, temporary: TemporaryQueues) {
+    this.routing = routing;
+    this.temporary = temporary;
+    this.#stored = routing.view.amqp;
+    this.#lease = new MetadataLease(routing);
+    this.router = new Router(this.#stored, (at) => this.queue(at), new RouteRights(routing));
+    this.changes = new StoredChanges(routing);
+    this.autoDelete = new AutoDelete(routing, { router: this.router, changes: this.changes, catchUp: (context) => this.catchUp(context) });
+    this.#reload();
+    this.#stored.watch((changes) => {
+      for (const change of changes) this.#apply(change);
+    });
+    temporary.watchBindings({
+      added: (binding) => this.router.add(binding),
+      removed: (binding, isInCharge) => {
+        this.router.delete(binding);
+        this.autoDelete.unbound(binding);
+        return isInCharge ? this.autoDelete.deleteNow(binding.exchangeId) : undefined;
+      },
+    });
+  }
+
+  get isCurrent(): boolean {
+    return this.#lease.isValid;
+  }
+
+  vhosts(): readonly string[] {
+    return this.#stored.vhosts();
+  }
+
+  hasVhost(vhost: string): boolean {
+    return this.#stored.hasVhost(vhost);
+  }
+
+  defaultQueueType(vhost: string): QueueType | undefined {
+    return this.#stored.defaultQueueType(vhost);
+  }
+
+  exchange(at: AmqpName): ExchangeInfo | undefined {
+    return this.#stored.exchange(at);
+  }
+
+  queue(at: AmqpName): AmqpQueue | undefined {
+    return this.storedQueue(at) ?? this.temporary.find(at);
+  }
+
+  storedQueue(at: AmqpName): AmqpQueue | undefined {
+    const info = this.#stored.queue(at);
+    return info && this.#queueOf(info);
+  }
+
+  exchanges(vhost: string): readonly ExchangeInfo[] {
+    return this.#stored.exchanges(vhost);
+  }
+
+  queues(vhost: string): readonly AmqpQueue[] {
+    return [...this.#stored.queues(vhost).map((info) => this.#queueOf(info)), ...this.temporary.list(vhost)];
+  }
+
+  bindings(vhost: string): readonly BindingSpec[] {
+    const temporary = this.temporary.bindings(vhost).filter(({ source, exchangeId }) => this.exchange({ vhost, name: source })?.id === exchangeId);
+    return [...this.#stored.bindings(vhost), ...temporary];
+  }
+
+  policies(vhost: string): readonly PolicySpec[] {
+    return this.#stored.policies(vhost);
+  }
+
+  route(exchange: ExchangeInfo, message: AmqpMessage, origin?: AmqpName): Route {
+    return this.router.route(exchange, message, origin);
+  }
+
+  catchUp(context: CallContext, isConfirmed = false): Promise<void> | undefined {
+    const needsAll = isConfirmed && this.routing.amqpConfirmNeeds === "all-brokers";
+    return both(this.#lease.catchUp(context), needsAll ? this.temporary.catchUpWithAll(context) : this.temporary.catchUp(context));
+  }
+
+  catchUpIfPossible(context: CallContext): Promise<void> | undefined {
+    return both(this.#lease.catchUpIfPossible(), this.temporary.catchUp(context)?.catch(toRefusal));
+  }
+
+  catchUpToConfirm(context: CallContext): Promise<void> | undefined {
+    const needs = this.routing.amqpConfirmNeeds;
+    if (needs === "nothing") return this.catchUpIfPossible(context);
+    const temporary = needs === "all-brokers" ? this.temporary.catchUpWithAll(context) : this.temporary.catchUp(context)?.catch(toRefusal);
+    return both(this.#lease.catchUpToConfirm(context), temporary);
+  }
+
+  #queueOf({ id, vhost, name, group }: StoredQueueInfo): AmqpQueue {
+    const known = this.#queues.get(id);
+    if (known !== undefined) return known.queue;
+    const at = { vhost, name };
+    const current = (): StoredQueueInfo | undefined => {
+      const info = this.#stored.queue(at);
+      return info?.id === id ? info : undefined;
+    };
+    const queue = group === undefined ? new StreamQueue(this.routing, current) : new StoredQueue(this.routing, current);
+    this.#queues.set(id, { queue, current });
+    return queue;
+  }
+
+  #apply(change: AmqpChange): void {
+    if (change.kind === "all") this.#reload();
+    else if (change.kind === "policies" || change.kind === "authors") this.router.policiesChanged();
+    else if (change.kind === "queue" && change.isDeleted) this.#forgetQueue(change.queue.id, change.wasEmpty === true);
+    else if (change.kind === "exchange" && change.isDeleted) this.autoDelete.forget(change.exchange.id);
+    else if (change.kind === "binding" && !change.isDeleted) this.router.add(change.binding);
+    else if (change.kind === "binding") {
+      this.router.delete(change.binding);
+      this.autoDelete.unbound(change.binding);
+    }
+  }
+
+  #forgetQueue(id: number, wasEmpty: boolean): void {
+    const queue = this.#queues.get(id)?.queue;
+    if (queue instanceof StoredQueue) queue.wasDeletedEmpty = wasEmpty;
+    this.#queues.delete(id);
+  }
+
+  #reload(): void {
+    for (const binding of this.router.storedBindings()) this.router.delete(binding);
+    for (const vhost of this.vhosts()) for (const binding of this.#stored.bindings(vhost)) this.router.add(binding);
+    // A snapshot does not say how a queue has ended, and a needless nack is the safe error.
+    for (const [id, { current }] of this.#queues) if (current() === undefined) this.#forgetQueue(id, true);
+    this.router.policiesChanged();
+  }
+}
+
+const both = (first: Promise<unknown> | undefined, second: Promise<unknown> | undefined): Promise<void> | undefined =>
+  first === undefined && second === undefined ? undefined : Promise.all([first, second]).then(() => {});

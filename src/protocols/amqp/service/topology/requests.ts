@@ -1,0 +1,63 @@
+/** The steps that the requests of `TopologyAdmin` share. */
+import type { Permission } from "../../../../base/access/access.js";
+import type { CallContext } from "../../../../base/call-context.js";
+import { QuireError, toQuireError } from "../../../../base/errors.js";
+import { AMQP_LEVEL } from "../../../../base/feature-level.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
+import { amqpNotEnabled, preconditionFailed, queueLocked, vhostNotFound } from "../../model/amqp-refusals.js";
+import { byteLengthOf } from "../../model/short-text.js";
+import type { AmqpName } from "../../model/topology.js";
+import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.js";
+import type { AmqpQueue } from "../amqp-queue.js";
+import { REPLY_TO } from "../temporary/temporary-port.js";
+import type { TopologyCall } from "../topology-port.js";
+import type { KnownTopology } from "./known-topology.js";
+
+export const RESERVED_PREFIX = "amq.";
+
+export const accessRefused = (message: string): QuireError => new QuireError("PERMISSION_DENIED", message);
+
+/** Checks the permissions, and brings the view up to date, so that the request may be answered from it. */
+export async function begin(known: KnownTopology, needed: readonly Permission[], { call }: TopologyCall): Promise<void> {
+  await call.require(needed);
+  await known.catchUp(call);
+  checkAmqpEnabled(known);
+}
+
+export function checkAmqpEnabled({ routing: { view } }: KnownTopology): void {
+  if (view.featureLevel < AMQP_LEVEL) throw amqpNotEnabled(view.featureLevel);
+}
+
+export function checkVhost(known: KnownTopology, { vhost }: Pick<AmqpName, "vhost">): void {
+  if (!known.hasVhost(vhost)) throw vhostNotFound(vhost);
+}
+
+/** The protocol bounds what AMQP clients send, but not the requests of operators. */
+export function checkShortText(what: string, text: string, bytesMin = 0): void {
+  const bytes = byteLengthOf(text);
+  if (bytes < bytesMin || bytes > amqpLimits.nameBytes) throw preconditionFailed(`${what} has ${bytes} bytes; use ${bytesMin} to ${amqpLimits.nameBytes}`);
+}
+
+export function checkNotReserved(kind: "queue" | "exchange", name: string): void {
+  if (name.startsWith(RESERVED_PREFIX)) throw accessRefused(`${kind} name '${name}' contains reserved prefix '${RESERVED_PREFIX}*'`);
+}
+
+export function checkOwner(queue: AmqpQueue, { connection }: TopologyCall): void {
+  if (queue.ownerConnection !== undefined && queue.ownerConnection !== connection?.id) throw queueLocked(queue.spec);
+}
+
+/** A reply address counts as missing, because only publishers may use it. */
+export async function lookUpQueue(known: KnownTopology, at: AmqpName, context: CallContext): Promise<AmqpQueue | undefined> {
+  return known.storedQueue(at) ?? (at.name.startsWith(REPLY_TO) ? undefined : await known.temporary.lookUp(at, context));
+}
+
+/** Changes the stored objects, and writes the audit log. */
+export async function change(known: KnownTopology, command: AmqpCommand, { call }: TopologyCall): Promise<AmqpOutcome> {
+  const outcome = await known.changes.change(command, call).catch((thrown: unknown) => {
+    call.auditChange(command, toQuireError(thrown).reason);
+    throw thrown;
+  });
+  call.auditChange(command, "OK");
+  await known.autoDelete.afterChange(outcome.version);
+  return outcome;
+}

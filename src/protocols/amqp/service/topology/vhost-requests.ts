@@ -1,0 +1,45 @@
+/** The requests about virtual hosts and their policies. */
+
+import { AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
+import { shown } from "../../../../base/shown.js";
+import { onVhost } from "../../model/amqp-permissions.js";
+import { amqpNotEnabled, preconditionFailed } from "../../model/amqp-refusals.js";
+import { checkPolicyDefinition } from "../../model/policy-definition.js";
+import { type AmqpName, type PolicySpec, QUEUE_TYPES, type QueueType } from "../../model/topology.js";
+import { authoredPolicy } from "../rights/declare-routes.js";
+import type { TopologyCall } from "../topology-port.js";
+import type { KnownTopology } from "./known-topology.js";
+import { begin, change, checkShortText } from "./requests.js";
+
+export async function createVhost(known: KnownTopology, vhost: string, by: TopologyCall, defaultQueueType?: QueueType): Promise<void> {
+  checkShortText("the name of the vhost", vhost, 1);
+  await begin(known, [onVhost("create", vhost)], by);
+  const { amqp, featureLevel } = known.routing.view;
+  if (defaultQueueType === undefined || defaultQueueType === (amqp.defaultQueueType(vhost) ?? "classic")) {
+    await (known.hasVhost(vhost) ? known.changes.awaitBrokers() : change(known, { kind: "create-vhost", vhost }, by));
+    return;
+  }
+  if (!QUEUE_TYPES.includes(defaultQueueType))
+    throw preconditionFailed(`the default queue type is ${shown(defaultQueueType)}; use one of ${QUEUE_TYPES.join(", ")}`);
+  if (featureLevel < AMQP_RULES_LEVEL) throw amqpNotEnabled(featureLevel, "a default queue type", AMQP_RULES_LEVEL);
+  if (known.hasVhost(vhost)) await by.call.require([onVhost("alter", vhost)]);
+  await change(known, { kind: "create-vhost", vhost, defaultQueueType }, by);
+}
+
+export async function deleteVhost(known: KnownTopology, vhost: string, by: TopologyCall): Promise<void> {
+  await begin(known, [onVhost("delete", vhost)], by);
+  await (known.hasVhost(vhost) ? change(known, { kind: "delete-vhost", vhost }, by) : known.changes.awaitBrokers());
+}
+
+export async function setPolicy(known: KnownTopology, policy: PolicySpec, by: TopologyCall): Promise<void> {
+  checkShortText("the name of the policy", policy.name, 1);
+  checkPolicyDefinition(policy);
+  await begin(known, [onVhost("alter", policy.vhost)], by);
+  await change(known, { kind: "set-policy", policy: await authoredPolicy(known, policy, by) }, by);
+}
+
+export async function deletePolicy(known: KnownTopology, { vhost, name }: AmqpName, by: TopologyCall): Promise<void> {
+  await begin(known, [onVhost("alter", vhost)], by);
+  const exists = known.policies(vhost).some((policy) => policy.name === name);
+  await (exists ? change(known, { kind: "delete-policy", vhost, name }, by) : known.changes.awaitBrokers());
+}

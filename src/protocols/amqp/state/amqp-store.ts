@@ -1,0 +1,171 @@
+import { type Authors, joinAuthors } from "../../../base/access/authors.js";
+import { SetsByKey } from "../../../base/algorithms/sets-by-key.js";
+import { QuireError } from "../../../base/errors.js";
+import { amqpLimits } from "../model/amqp-limits.js";
+import { vhostNotFound } from "../model/amqp-refusals.js";
+import { byteLengthOf } from "../model/short-text.js";
+import { tableBytes } from "../model/table-codec.js";
+import type { AmqpQueueSpec, BindingSpec, ExchangeInfo, ExchangeSpec, PolicySpec, QueueType, StoredQueueInfo } from "../model/topology.js";
+import type { AmqpChange, StoredBinding } from "./amqp-info.js";
+import { BindingTable } from "./binding-table.js";
+import { PolicyTable } from "./policy-table.js";
+
+export interface Vhost {
+  readonly exchanges: Map<string, ExchangeInfo>;
+  readonly queues: Map<string, StoredQueueInfo>;
+  readonly bindings: BindingTable;
+  readonly policies: PolicyTable;
+  defaultQueueType?: QueueType;
+}
+
+const COUNTED = { exchanges: "exchanges", storedQueues: "stored queues", storedBindings: "bindings of stored queues and exchanges", policies: "policies" };
+type Counted = keyof typeof COUNTED;
+type Sized = ExchangeSpec | AmqpQueueSpec | BindingSpec | PolicySpec;
+
+function bytesOf(object: Sized): number {
+  if ("pattern" in object) return Buffer.byteLength(JSON.stringify(object));
+  const names = "source" in object ? [object.source, object.destination, object.routingKey] : [object.name];
+  const authorBytes = object.authors === undefined ? 0 : Buffer.byteLength(JSON.stringify(object.authors));
+  return names.reduce((sum, name) => sum + byteLengthOf(name), byteLengthOf(object.vhost) + tableBytes(object.arguments) + authorBytes);
+}
+
+/** The stored AMQP objects with their indexes and totals. A binding never outlasts one of its ends. Only `checkRoom`, `joinAuthors` and `vhost` refuse anything. */
+export class AmqpStore {
+  readonly vhosts = new Map<string, Vhost>();
+  readonly exchangeIds = new Set<number>();
+  readonly #queuesByTopic = new SetsByKey<string, StoredQueueInfo>();
+  readonly #counts: Record<Counted, number> = { exchanges: 0, storedQueues: 0, storedBindings: 0, policies: 0 };
+  #bytes = 0;
+  #changes: AmqpChange[] = [];
+
+  /** Returns the changes since the last call. */
+  takeChanges(): AmqpChange[] {
+    const changes = this.#changes;
+    this.#changes = [];
+    return changes;
+  }
+
+  /** @throws QuireError VHOST_NOT_FOUND */
+  vhost(name: string): Vhost {
+    const vhost = this.vhosts.get(name);
+    if (vhost === undefined) throw vhostNotFound(name);
+    return vhost;
+  }
+
+  /** Sorted by id, so that the order does not depend on a snapshot. */
+  queuesOfTopic(topic: string): StoredQueueInfo[] {
+    return [...this.#queuesByTopic.get(topic)].sort((a, b) => a.id - b.id);
+  }
+
+  /** @throws QuireError QUOTA_EXCEEDED */
+  checkRoom(kind: Counted, object: Sized, replaced?: Sized): void {
+    if (replaced === undefined && this.#counts[kind] >= amqpLimits[kind]) throw exceeded(this.#counts[kind], COUNTED[kind], amqpLimits[kind]);
+    const added = bytesOf(object) - (replaced === undefined ? 0 : bytesOf(replaced));
+    if (added > 0 && this.#bytes + added > amqpLimits.storedBytes)
+      throw exceeded(this.#bytes, "bytes in the names and arguments of AMQP objects", amqpLimits.storedBytes);
+  }
+
+  addVhost(vhost: string): void {
+    this.vhosts.set(vhost, { exchanges: new Map(), queues: new Map(), bindings: new BindingTable(), policies: new PolicyTable() });
+    this.#changes.push({ kind: "vhost", vhost });
+  }
+
+  setDefaultQueueType(name: string, type: QueueType): void {
+    const vhost = this.vhost(name);
+    if (vhost.defaultQueueType === type) return;
+    vhost.defaultQueueType = type;
+    this.#changes.push({ kind: "vhost", vhost: name });
+  }
+
+  /** The caller has deleted the queues. */
+  deleteVhost(vhost: string): void {
+    const { exchanges, policies } = this.vhost(vhost);
+    for (const exchange of exchanges.values()) this.deleteExchange(exchange);
+    for (const policy of policies.all) this.deletePolicy(policy);
+    this.vhosts.delete(vhost);
+    this.#changes.push({ kind: "vhost", vhost });
+  }
+
+  addExchange(exchange: ExchangeInfo): void {
+    this.vhost(exchange.vhost).exchanges.set(exchange.name, exchange);
+    this.exchangeIds.add(exchange.id);
+    this.#count("exchanges", exchange, 1);
+    this.#changes.push({ kind: "exchange", exchange, isDeleted: false });
+  }
+
+  deleteExchange(exchange: ExchangeInfo): void {
+    const { exchanges, bindings } = this.vhost(exchange.vhost);
+    for (const binding of new Set([...bindings.from(exchange.name), ...bindings.to("exchange", exchange.name)])) this.deleteBinding(binding);
+    exchanges.delete(exchange.name);
+    this.exchangeIds.delete(exchange.id);
+    this.#count("exchanges", exchange, -1);
+    this.#changes.push({ kind: "exchange", exchange, isDeleted: true });
+  }
+
+  /** Adds a queue, or replaces its rules. */
+  setQueue(queue: StoredQueueInfo): void {
+    const { queues } = this.vhost(queue.vhost);
+    const replaced = queues.get(queue.name);
+    if (replaced === undefined) this.#count("storedQueues", queue, 1);
+    else this.#queuesByTopic.delete(queue.topic, replaced);
+    queues.set(queue.name, queue);
+    this.#queuesByTopic.add(queue.topic, queue);
+    this.#changes.push({ kind: "queue", queue, isDeleted: false });
+  }
+
+  deleteQueue(queue: StoredQueueInfo, wasEmpty?: true): void {
+    const { queues, bindings } = this.vhost(queue.vhost);
+    for (const binding of [...bindings.to("queue", queue.name)]) this.deleteBinding(binding);
+    queues.delete(queue.name);
+    this.#queuesByTopic.delete(queue.topic, queue);
+    this.#count("storedQueues", queue, -1);
+    this.#changes.push({ kind: "queue", queue, isDeleted: true, ...(wasEmpty && { wasEmpty }) });
+  }
+
+  addBinding(binding: StoredBinding): void {
+    this.vhost(binding.vhost).bindings.add(binding);
+    this.#count("storedBindings", binding, 1);
+    this.#changes.push({ kind: "binding", binding, isDeleted: false });
+  }
+
+  deleteBinding(binding: StoredBinding): void {
+    this.vhost(binding.vhost).bindings.delete(binding);
+    this.#count("storedBindings", binding, -1);
+    this.#changes.push({ kind: "binding", binding, isDeleted: true });
+  }
+
+  /** @throws QuireError QUOTA_EXCEEDED */
+  joinAuthors(kind: Counted, object: Sized, added: Authors): void {
+    const authors = joinAuthors(object.authors, added);
+    if (authors === object.authors) return;
+    this.checkRoom(kind, { ...object, authors }, object);
+    this.#count(kind, object, -1);
+    object.authors = authors;
+    this.#count(kind, object, 1);
+    this.#changes.push({ kind: "authors", vhost: object.vhost });
+  }
+
+  /** Returns the result of `PolicyTable.set`. */
+  setPolicy(policy: PolicySpec): ReturnType<PolicyTable["set"]> {
+    const { policies } = this.vhost(policy.vhost);
+    const replaced = policies.get(policy.name);
+    if (replaced !== undefined) this.#count("policies", replaced, -1);
+    this.#count("policies", policy, 1);
+    this.#changes.push({ kind: "policies", vhost: policy.vhost });
+    return policies.set(policy);
+  }
+
+  deletePolicy(policy: PolicySpec): void {
+    this.vhost(policy.vhost).policies.delete(policy.name);
+    this.#count("policies", policy, -1);
+    this.#changes.push({ kind: "policies", vhost: policy.vhost });
+  }
+
+  #count(kind: Counted, object: Sized, sign: 1 | -1): void {
+    this.#counts[kind] += sign;
+    this.#bytes += sign * bytesOf(object);
+  }
+}
+
+export const exceeded = (count: number, what: string, limit: number): QuireError =>
+  new QuireError("QUOTA_EXCEEDED", `the cluster has ${count} ${what}; the limit is ${limit}: delete those that are not needed`, { details: { limit } });

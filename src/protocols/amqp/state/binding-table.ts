@@ -1,0 +1,39 @@
+import { SetsByKey } from "../../../base/algorithms/sets-by-key.js";
+import { bindingKey } from "../model/binding-key.js";
+import type { BindingSpec } from "../model/topology.js";
+import type { StoredBinding } from "./amqp-info.js";
+
+/** The stored bindings of one virtual host, by both of their ends. */
+export class BindingTable {
+  readonly #byKey = new Map<string, StoredBinding>();
+  readonly #bySource = new SetsByKey<string, StoredBinding>();
+  readonly #byDestination = { queue: new SetsByKey<string, StoredBinding>(), exchange: new SetsByKey<string, StoredBinding>() };
+
+  get all(): StoredBinding[] {
+    return [...this.#byKey.values()];
+  }
+
+  find(binding: BindingSpec): StoredBinding | undefined {
+    return this.#byKey.get(bindingKey(binding));
+  }
+
+  from(exchange: string): ReadonlySet<StoredBinding> {
+    return this.#bySource.get(exchange);
+  }
+
+  to(type: BindingSpec["destinationType"], name: string): ReadonlySet<StoredBinding> {
+    return this.#byDestination[type].get(name);
+  }
+
+  add(binding: StoredBinding): void {
+    this.#byKey.set(bindingKey(binding), binding);
+    this.#bySource.add(binding.source, binding);
+    this.#byDestination[binding.destinationType].add(binding.destination, binding);
+  }
+
+  delete(binding: StoredBinding): void {
+    this.#byKey.delete(bindingKey(binding));
+    this.#bySource.delete(binding.source, binding);
+    this.#byDestination[binding.destinationType].delete(binding.destination, binding);
+  }
+}

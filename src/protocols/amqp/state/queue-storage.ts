@@ -1,0 +1,88 @@
+/** Creates, changes and deletes the topic and the queue group of a stored queue. */
+
+import { QuireError } from "../../../base/errors.js";
+import { ADOPTED_TOPICS_LEVEL } from "../../../base/feature-level.js";
+import { queueNotFound, topicNotFound } from "../../../base/refusals.js";
+import { type ApplyContext, type MetadataChange, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.js";
+import type { MetadataSections } from "../../../core/cluster/metadata/metadata-sections.js";
+import type { CreateTopic } from "../../../core/cluster/metadata/topics.js";
+import type { TopicSpec } from "../../../core/cluster/view.js";
+import { DEFAULT_MQTT_TOPIC } from "../../mqtt/model/mapping.js";
+import { describeObject, preconditionFailed } from "../model/amqp-refusals.js";
+import type { QueueRules, ServedQueue, StoredQueueInfo } from "../model/topology.js";
+import type { ExistingTopic } from "./amqp-info.js";
+import { changedTopicSettings, ownedTopicSettings, topicNamesFor } from "./queue-topic.js";
+
+/** The controller's choices for the topic of a new queue. `spec` has the defaults of topics. */
+export interface NewTopic extends Pick<CreateTopic, "topicId" | "createdMs" | "placements"> {
+  readonly spec: Omit<TopicSpec, "name">;
+  readonly mayNameTopic: boolean;
+}
+
+type NewQueue = Pick<StoredQueueInfo, "id" | "vhost" | "name" | "autoDelete" | "rules">;
+type Storage = Pick<StoredQueueInfo, "topic" | "group" | "ownsTopic">;
+
+/** The name of the queue group in an owned topic. */
+const GROUP = "amqp";
+
+const servedOf = ({ vhost, name, autoDelete, rules }: NewQueue, ownsTopic: boolean): ServedQueue => ({
+  vhost,
+  name,
+  rules,
+  ownsTopic,
+  ...(autoDelete && { autoDelete }),
+});
+
+/** @throws QuireError the refusals of creating a topic. Nothing is changed then */
+export function createStorage(queue: NewQueue, topic: NewTopic, context: ApplyContext): Storage & { readonly change: MetadataChange } {
+  const { topics, queues } = context.sections;
+  const name = topicNamesFor(queue, topic).find((each) => !topics.all.has(each) && each !== DEFAULT_MQTT_TOPIC);
+  if (name === undefined) throw new QuireError("CONFLICT", `the topic name for ${describeObject("queue", queue)} is taken; try again`, { retryAfterMs: 10 });
+  const { topicId, createdMs, placements } = topic;
+  // With spreads, the settings of each queue would have a hidden class of their own.
+  const spec = { ...topic.spec, name, settings: Object.assign({}, topic.spec.settings, ownedTopicSettings(queue.rules)) };
+  const { change } = topics.commands["create-topic"]({ kind: "create-topic", topicId, createdMs, placements, spec }, context);
+  const group = queue.rules.type === "stream" ? undefined : queues.createForAmqp({ topic: name, name: GROUP, amqp: servedOf(queue, true) });
+  return { topic: name, group, ownsTopic: true, change };
+}
+
+/** @throws QuireError TOPIC_NOT_FOUND, GROUP_NOT_FOUND, PRECONDITION_FAILED, QUOTA_EXCEEDED. Nothing is changed then */
+export function adoptStorage(queue: NewQueue, existing: ExistingTopic, { topics, queues, amqp }: MetadataSections): Storage {
+  const { topic, group: named, ownsTopic, abandonAfterMs } = existing;
+  if (!topics.all.has(topic)) throw topicNotFound(topic);
+  const taken = (what: string) => preconditionFailed(`${describeObject("queue", queue)} cannot use ${what}, which belongs to another queue`, queue);
+  if (ownsTopic && amqp.queuesOfTopic(topic).some((other) => other.ownsTopic)) throw taken(`topic ${topic}`);
+  if (queue.rules.type === "stream") return { topic, group: undefined, ownsTopic };
+  const groupNamed = (name: string) => queues.groupsOf(topic).find((group) => group.name === name);
+  if (named === undefined) {
+    let name = `${GROUP}-${queue.id}`;
+    while (groupNamed(name) !== undefined) name += "-";
+    return { topic, ownsTopic, group: queues.createForAmqp({ topic, name, amqp: servedOf(queue, ownsTopic) }, abandonAfterMs) };
+  }
+  const group = groupNamed(named);
+  if (group === undefined) throw queueNotFound(topic, named);
+  if (group.amqp !== undefined) throw taken(`queue group ${named}`);
+  queues.setAmqp(group.id, servedOf(queue, ownsTopic));
+  return { topic, group: group.id, ownsTopic };
+}
+
+/** Passes the new rules of a queue on to its group, or to the retention of a stream's own topic. */
+export function updateStorage(queue: StoredQueueInfo, before: QueueRules, context: ApplyContext): MetadataChange {
+  const { topics, queues } = context.sections;
+  if (queue.group !== undefined) queues.setAmqp(queue.group, servedOf(queue, queue.ownsTopic));
+  const settings = changedTopicSettings(before, queue.rules);
+  const topic = topics.all.get(queue.topic);
+  if (topic === undefined || !queue.ownsTopic || Object.keys(settings).length === 0) return NO_CHANGE;
+  const { name, topicId, partitions } = topic;
+  return topics.commands["update-topic"]({ kind: "update-topic", name, topicId, partitionsBefore: partitions, added: [], settings }, context).change;
+}
+
+export function deleteStorage({ topic, group, ownsTopic }: StoredQueueInfo, context: ApplyContext): MetadataChange {
+  const { topics, queues, mqtt, amqp, featureLevel } = context.sections;
+  const isAdopted = featureLevel.level >= ADOPTED_TOPICS_LEVEL && amqp.queuesOfTopic(topic).length > 0;
+  // A topic outlives its queue if MQTT names are mapped to it, or another queue has adopted it.
+  if (ownsTopic && !isAdopted && mqtt.mappingTo(topic) === undefined)
+    return topics.commands["delete-topic"]({ kind: "delete-topic", name: topic }, context).change;
+  if (group !== undefined) queues.deleteForAmqp(group);
+  return NO_CHANGE;
+}

@@ -1,0 +1,84 @@
+/** DescribeAcls, CreateAcls and DeleteAcls. */
+
+import type { AccessRule } from "../../../../../base/access/access.js";
+import { QuireError } from "../../../../../base/errors.js";
+import { accessLimits } from "../../../../../base/limits.js";
+import { changeAccess, newestAccess } from "../../../../../server/routing/access.js";
+import { audited } from "../../../../../server/routing/audited.js";
+import { ErrorCode } from "../../../protocol/error-codes.js";
+import type { CreateAclsRequest, CreateAclsResponse } from "../../../protocol/generated/create-acls.js";
+import type { DeleteAclsRequest, DeleteAclsResponse } from "../../../protocol/generated/delete-acls.js";
+import type { DescribeAclsRequest, DescribeAclsResponse } from "../../../protocol/generated/describe-acls.js";
+import type { KafkaCall, KafkaEdge } from "../../server/api.js";
+import { checkCount, need } from "../admin-steps.js";
+import { type Outcome, outcomeOf, SUCCESS } from "../refusal.js";
+import { type Acl, aclsOf, matches, PermissionType } from "./acl.js";
+import { creationsOf, deletionsOf, distinctRules } from "./acl-changes.js";
+
+export async function describeAcls({ routing }: KafkaEdge, filter: DescribeAclsRequest, call: KafkaCall): Promise<DescribeAclsResponse> {
+  try {
+    await need(call, "describe", "cluster");
+    const resources = new Map<string, Acl & { acls: Acl[] }>();
+    for (const acl of [...(await newestAccess(routing)).rules()].flatMap(aclsOf)) {
+      if (!matches(filter, acl)) continue;
+      const key = `${acl.resourceType} ${acl.patternType} ${acl.resourceName}`;
+      if (resources.get(key)?.acls.push(acl) === undefined) resources.set(key, { ...acl, acls: [acl] });
+    }
+    return { ...SUCCESS, resources: [...resources.values()] };
+  } catch (thrown) {
+    return outcomeOf(thrown);
+  }
+}
+
+/** The rules of a request are added together, so that none that allows is in force before one that denies. */
+export async function createAcls(edge: KafkaEdge, { creations }: CreateAclsRequest, call: KafkaCall): Promise<CreateAclsResponse> {
+  checkCount(creations.length, "ACLs", accessLimits.rulesPerRequest);
+  try {
+    await need(call, "alter", "cluster");
+    const access = await newestAccess(edge.routing);
+    const acls = creations.map(({ resourcePatternType, ...acl }) => ({ ...acl, patternType: resourcePatternType }));
+    const decided = creationsOf(acls, (principal) => access.rulesOf(principal));
+    const add = distinctRules(decided.flatMap((each) => (each === null || each instanceof QuireError ? [] : each)));
+    // With only the other ACLs in force, users could do what the refused one was meant to prevent.
+    const refusedDenial = decided.find((each, at) => each instanceof QuireError && acls[at]?.permissionType === PermissionType.deny);
+    const outcome = refusedDenial === undefined ? await changeRules(edge, { add, remove: [] }, call) : NOT_WITHOUT_DENIAL;
+    return { results: decided.map((each) => (each instanceof QuireError ? outcomeOf(each) : outcome)) };
+  } catch (thrown) {
+    const outcome = outcomeOf(thrown);
+    return { results: creations.map(() => outcome) };
+  }
+}
+
+const NOT_WITHOUT_DENIAL: Outcome = {
+  errorCode: ErrorCode.INVALID_REQUEST,
+  errorMessage: "the ACL was not created, because an ACL of the same request that denies was refused",
+};
+
+export async function deleteAcls(edge: KafkaEdge, { filters }: DeleteAclsRequest, call: KafkaCall): Promise<DeleteAclsResponse> {
+  checkCount(filters.length, "filters", accessLimits.rulesPerRequest);
+  try {
+    await need(call, "alter", "cluster");
+    // A large deletion takes several changes. Rules that deny go last, so that no step allows more than the start or the end.
+    const deletions = deletionsOf(filters, (await newestAccess(edge.routing)).rules()).sort((a, b) => Number(a.rule.deny) - Number(b.rule.deny));
+    const filterResults = filters.map(() => ({ ...SUCCESS, matchingAcls: [] as (Acl & Outcome)[] }));
+    let outcome = SUCCESS;
+    while (deletions.length > 0) {
+      const some = deletions.splice(0, accessLimits.rulesPerRequest);
+      const remove = some.flatMap(({ rule, refusal }) => (refusal === undefined ? rule : []));
+      if (outcome === SUCCESS) outcome = await changeRules(edge, { add: [], remove }, call);
+      for (const { acls, refusal } of some) {
+        const result = refusal === undefined ? outcome : { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: refusal };
+        for (const { filter, acl } of acls) filterResults[filter]?.matchingAcls.push({ ...acl, ...result });
+      }
+    }
+    return { filterResults };
+  } catch (thrown) {
+    const outcome = outcomeOf(thrown);
+    return { filterResults: filters.map(() => outcome) };
+  }
+}
+
+async function changeRules({ routing }: KafkaEdge, change: Record<"add" | "remove", readonly AccessRule[]>, call: KafkaCall): Promise<Outcome> {
+  if (change.add.length + change.remove.length === 0) return SUCCESS;
+  return await audited(call, change, () => changeAccess(routing, { kind: "change-rules", ...change }, call)).then(() => SUCCESS, outcomeOf);
+}

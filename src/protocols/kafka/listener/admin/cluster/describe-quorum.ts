@@ -1,0 +1,40 @@
+import { splitAddress } from "../../../../../base/address.js";
+import { DESCRIBE_QUORUM_LEVEL } from "../../../../../base/feature-level.js";
+import type { QuorumMember } from "../../../../../core/cluster/controller/quorum-admin.js";
+import { askController } from "../../../../../server/routing/operations/ask-controller.js";
+import type { DescribeQuorumRequest, DescribeQuorumResponse } from "../../../protocol/generated/describe-quorum.js";
+import type { KafkaCall, KafkaEdge } from "../../server/api.js";
+import { need } from "../admin-steps.js";
+import { outcomeOf, refuse } from "../refusal.js";
+
+const METADATA_TOPIC = "__cluster_metadata";
+
+/** Log indexes begin at 1 and Kafka's offsets at 0, so the index of the last entry is the end offset. */
+const stateOf = ({ nodeId, match }: QuorumMember) => ({ replicaId: nodeId, logEndOffset: match ?? -1 });
+
+export async function describeQuorum({ routing }: KafkaEdge, { topics }: DescribeQuorumRequest, call: KafkaCall): Promise<DescribeQuorumResponse> {
+  const { view } = routing;
+  try {
+    await need(call, "describe", "cluster");
+    if (topics.some(({ topicName, partitions }) => topicName !== METADATA_TOPIC || partitions.some(({ partitionIndex }) => partitionIndex !== 0))) {
+      refuse("UNKNOWN_TOPIC_OR_PARTITION", `only the quorum of the cluster metadata is described; ask for partition 0 of ${METADATA_TOPIC}`);
+    }
+    if (view.featureLevel < DESCRIBE_QUORUM_LEVEL) {
+      refuse(
+        "UNSUPPORTED_VERSION",
+        `DescribeQuorum needs feature level ${DESCRIBE_QUORUM_LEVEL}, and the cluster has ${view.featureLevel}; run: quire cluster upgrade`,
+      );
+    }
+    const { leader, term, commitIndex, voters, learners } = await askController(routing, { kind: "describe-quorum" }, call);
+    const quorum = { leaderId: leader, leaderEpoch: term, highWatermark: commitIndex, currentVoters: voters.map(stateOf), observers: learners.map(stateOf) };
+    return {
+      topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0, ...quorum }] }],
+      nodes: view
+        .brokers()
+        .filter(({ nodeId }) => voters.some((voter) => voter.nodeId === nodeId))
+        .map(({ nodeId, peerAddress }) => ({ nodeId, listeners: [{ name: "PEER", ...splitAddress(peerAddress) }] })),
+    };
+  } catch (thrown) {
+    return outcomeOf(thrown);
+  }
+}

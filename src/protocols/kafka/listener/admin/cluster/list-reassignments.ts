@@ -1,0 +1,49 @@
+import { maySee } from "../../../../../base/call-context.js";
+import { isInternalTopic } from "../../../../../base/topics/coordinator-topic.js";
+import type { MoveProgress } from "../../../../../core/cluster/move-info.js";
+import type { ClusterView } from "../../../../../core/cluster/view.js";
+import { askController } from "../../../../../server/routing/operations/ask-controller.js";
+import type { Routing } from "../../../../../server/routing/routing.js";
+import type { ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse } from "../../../protocol/generated/list-partition-reassignments.js";
+import type { KafkaCall, KafkaEdge } from "../../server/api.js";
+import { need } from "../admin-steps.js";
+import { byTopic } from "../named-partitions.js";
+import { outcomeOf } from "../refusal.js";
+
+const MOVES_PER_PAGE = 2_000;
+
+/** Lists all moves, including those that the cluster has started by itself. */
+export async function listReassignments(
+  { routing }: KafkaEdge,
+  { topics }: ListPartitionReassignmentsRequest,
+  call: KafkaCall,
+): Promise<ListPartitionReassignmentsResponse> {
+  const named = topics?.flatMap(({ name, partitionIndexes }) => partitionIndexes.map((partition) => ({ topic: name, partition })));
+  const asked = named && new Map(byTopic(named).map(({ name, partitions }) => [name, new Set(partitions.map(({ partition }) => partition))]));
+  const isListed = ({ topic, partition }: MoveProgress): boolean =>
+    (asked === undefined || asked.get(topic)?.has(partition) === true) && !isInternalTopic(topic) && maySee(call, "topic", topic);
+  try {
+    await need(call, "describe", "cluster");
+    const moves = (await allMoves(routing, call)).filter(isListed);
+    return { topics: byTopic(moves.map((move) => reassignmentOf(routing.view, move))) };
+  } catch (thrown) {
+    return outcomeOf(thrown);
+  }
+}
+
+/** Asks the controller, because an outdated cluster view could tell an operator that a broker is no longer needed. */
+async function allMoves(routing: Routing, call: KafkaCall): Promise<MoveProgress[]> {
+  const moves: MoveProgress[] = [];
+  for (;;) {
+    const page = await askController(routing, { kind: "list-moves", topic: undefined, partition: undefined, after: moves.at(-1), count: MOVES_PER_PAGE }, call);
+    moves.push(...page.moves);
+    if (!page.hasMore) return moves;
+  }
+}
+
+function reassignmentOf(view: ClusterView, { topic, partition, present, target }: MoveProgress) {
+  const leaving = view.partition({ topic, partition })?.move?.leaving.map(({ nodeId }) => nodeId) ?? [];
+  const replicas = [...new Set([...target, ...present, ...leaving])];
+  const addingReplicas = target.filter((nodeId) => !present.includes(nodeId));
+  return { topic, partitionIndex: partition, replicas, addingReplicas, removingReplicas: replicas.slice(target.length) };
+}

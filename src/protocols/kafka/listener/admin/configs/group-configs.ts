@@ -1,0 +1,71 @@
+/** The configurations of the resource type GROUP. Only share groups have any. */
+import { maySee } from "../../../../../base/call-context.js";
+import { checkQueueGroupName } from "../../../../../base/names.js";
+import { SHARE_CONFIGS } from "../../../../../base/queues/share-configs.js";
+import { SHARE_DEFAULTS, type ShareSettings } from "../../../../../base/queues/share-settings.js";
+import type { TopicInfo } from "../../../../../core/cluster/view.js";
+import { audited } from "../../../../../server/routing/audited.js";
+import { changeShareSettings, newestShareSettings } from "../../../../../server/routing/queues/share-settings.js";
+import type { Routing } from "../../../../../server/routing/routing.js";
+import type { KafkaCall } from "../../server/api.js";
+import { need } from "../admin-steps.js";
+import { refuse, shortened, shown } from "../refusal.js";
+import { type ConfigEdit, ConfigOperation } from "./config-change.js";
+import type { ConfigEntry } from "./config-entries.js";
+import { ConfigType } from "./topic-configs.js";
+
+/** The numbers of the protocol. */
+const Source = { default: 5, group: 8 } as const;
+
+export async function groupEntries({ queues }: Routing, group: string, call: KafkaCall): Promise<ConfigEntry[]> {
+  await need(call, "describe", "group", group);
+  const chosen = queues.view.shareSettings(group);
+  return SHARE_CONFIGS.map(({ name, setting, allowed }) => {
+    const inherited = { name, value: String(SHARE_DEFAULTS[setting]), source: Source.default };
+    const own = setting in chosen ? [{ name, value: String(chosen[setting]), source: Source.group }] : [];
+    const { value, source } = own[0] ?? inherited;
+    const configType = typeof SHARE_DEFAULTS[setting] === "number" ? ConfigType.int : ConfigType.string;
+    return { name, value, readOnly: false, configSource: source, configType, synonyms: [...own, inherited], documentation: `Use ${allowed}.` };
+  });
+}
+
+type GroupEdit = Omit<ConfigEdit, "configOperation"> & Partial<ConfigEdit>;
+
+interface GroupAlteration {
+  readonly name: string;
+  readonly configs: readonly GroupEdit[];
+  /** Whether the configurations that are left out return to their defaults. */
+  readonly replacesAll: boolean;
+  readonly validateOnly: boolean;
+}
+
+export async function alterGroupConfigs(routing: Routing, { name, configs, replacesAll, validateOnly }: GroupAlteration, call: KafkaCall): Promise<void> {
+  await need(call, "alter", "group", name);
+  checkQueueGroupName(name);
+  const edited = Object.fromEntries(configs.map(changeOf));
+  if (validateOnly) return;
+  await audited(call, { group: shortened(name), settings: edited }, async () => {
+    await newestShareSettings(routing, name, call);
+    const cleared = replacesAll ? Object.keys(routing.queues.view.shareSettings(name)).map((setting) => [setting, null]) : [];
+    const change = { ...Object.fromEntries(cleared), ...edited };
+    const isHiddenUse = ({ name: topic }: TopicInfo): boolean =>
+      routing.queues.view.groupsOf(topic).some((group) => group.name === name && group.amqp === undefined) && !maySee(call, "topic", topic);
+    // This limit changes the queue groups, so it needs the permissions of ConfigureQueue.
+    if ("deliveriesMax" in change && routing.view.topics().some(isHiddenUse))
+      refuse(
+        "TOPIC_AUTHORIZATION_FAILED",
+        "the group reads topics that the user may not describe; an administrator can add a rule or an ACL",
+        "PERMISSION_DENIED",
+      );
+    await changeShareSettings(routing, name, change, call);
+  });
+}
+
+function changeOf({ name, value, configOperation = ConfigOperation.set }: GroupEdit): [keyof ShareSettings, string | number | null] {
+  const { setting, allowed, parse } =
+    SHARE_CONFIGS.find((config) => config.name === name) ??
+    refuse("INVALID_CONFIG", `groups have no configuration ${shown(name)}; use ${SHARE_CONFIGS.map((config) => config.name).join(", ")}`);
+  if (configOperation === ConfigOperation.delete) return [setting, null];
+  if (configOperation !== ConfigOperation.set) refuse("INVALID_CONFIG", `${name} is not a list; set or delete it`);
+  return [setting, parse(value?.trim() ?? "") ?? refuse("INVALID_CONFIG", `${name} is ${shown(value ?? "")}; use ${allowed}`)];
+}

@@ -1,0 +1,55 @@
+import { QuireError } from "../../../../../base/errors.js";
+import { type Offset, offset as toOffset } from "../../../../../base/ids.js";
+import { hasRetention } from "../../../../../base/topics/cleanup.js";
+import type { TopicInfo, TopicPartition } from "../../../../../core/cluster/view.js";
+import { audited } from "../../../../../server/routing/audited.js";
+import { listOffsets } from "../../../../../server/routing/list-offsets.js";
+import { newestTopic } from "../../../../../server/routing/newest-topic.js";
+import type { Routing } from "../../../../../server/routing/routing.js";
+import { trim } from "../../../../../server/routing/topics.js";
+import type { DeleteRecordsRequest, DeleteRecordsResponse } from "../../../protocol/generated/delete-records.js";
+import type { KafkaCall, KafkaEdge } from "../../server/api.js";
+import { answerEach, checkCount, need } from "../admin-steps.js";
+import { outcomeOf, refuse, shortened } from "../refusal.js";
+import { userTopic } from "./user-topic.js";
+
+/** The offset that asks to delete all records. */
+const HIGH_WATERMARK = -1;
+
+export async function deleteRecords({ routing }: KafkaEdge, { topics }: DeleteRecordsRequest, call: KafkaCall): Promise<DeleteRecordsResponse> {
+  const asked = topics.flatMap(({ name, partitions }) => partitions.map(({ partitionIndex, offset }) => ({ topic: name, partition: partitionIndex, offset })));
+  checkCount(asked.length, "partitions");
+  const newest = new Map<string, Promise<TopicInfo>>();
+  const results = await answerEach(routing.clock, asked, async ({ topic, partition, offset }) => {
+    try {
+      await need(call, "delete", "topic", topic);
+      const object = { topic: shortened(topic), partition, beforeOffset: offset };
+      const lowWatermark = await audited(call, object, async () => {
+        await checkRetention(routing, topic, newest, call);
+        return await deleteBefore(routing, { topic, partition }, offset, call);
+      });
+      return { partitionIndex: partition, lowWatermark };
+    } catch (thrown) {
+      return { partitionIndex: partition, lowWatermark: -1, errorCode: outcomeOf(thrown, "topic").errorCode };
+    }
+  });
+  return { topics: topics.map(({ name, partitions }) => ({ name, partitions: results.splice(0, partitions.length) })) };
+}
+
+/** @param newest by topic, so that a request asks the controller once for all of its partitions */
+async function checkRetention(routing: Routing, name: string, newest: Map<string, Promise<TopicInfo>>, call: KafkaCall): Promise<void> {
+  if (hasRetention((await userTopic(routing, name, call)).settings)) return;
+  const topic = newest.get(name) ?? newestTopic(routing, name, call);
+  newest.set(name, topic);
+  // Quire could trim it, but users of Kafka rely on this refusal to protect the only value of a key.
+  if (!hasRetention((await topic).settings)) refuse("POLICY_VIOLATION", `topic ${name} has cleanup.policy=compact`);
+}
+
+async function deleteBefore(routing: Routing, at: TopicPartition, offset: number, call: KafkaCall): Promise<Offset> {
+  if (at.partition < 0) refuse("UNKNOWN_TOPIC_OR_PARTITION", `the partition is ${at.partition}`);
+  if (offset < HIGH_WATERMARK) refuse("OFFSET_OUT_OF_RANGE", `the offset is ${offset}`);
+  if (offset !== HIGH_WATERMARK) return trim(routing, at, toOffset(offset), call);
+  const [end] = await listOffsets(routing, [{ ...at, position: { kind: "latest" } }], call);
+  if (end === undefined || end instanceof QuireError) throw end;
+  return trim(routing, at, end.offset, call);
+}

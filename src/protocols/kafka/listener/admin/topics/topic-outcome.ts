@@ -1,0 +1,14 @@
+import { QuireError } from "../../../../../base/errors.js";
+import { ErrorCode } from "../../../protocol/error-codes.js";
+import { type Outcome, outcomeOf } from "../refusal.js";
+
+const BY_FIELD: Readonly<Record<string, number>> = { partitions: ErrorCode.INVALID_PARTITIONS, placements: ErrorCode.INVALID_REPLICA_ASSIGNMENT };
+
+/** Like `outcomeOf`, with Kafka's codes for the controller's refusals of topics. */
+export function topicOutcomeOf(thrown: unknown): Outcome {
+  const outcome = outcomeOf(thrown);
+  if (!(thrown instanceof QuireError)) return outcome;
+  // The request could not be forwarded. Clients look up the controller after this code, and ask there.
+  if (thrown.reason === "UNSUPPORTED") return { ...outcome, errorCode: ErrorCode.NOT_CONTROLLER };
+  return { ...outcome, errorCode: BY_FIELD[thrown.fields[0]?.field ?? ""] ?? outcome.errorCode };
+}

@@ -1,0 +1,67 @@
+import { setMaxListeners } from "node:events";
+import { splitAddress } from "../../../../base/address.js";
+import type { NodeId } from "../../../../base/ids.js";
+import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
+import type { Listener, ListenerParts, SocketListener } from "../../../../server/listener/listener.js";
+import { stopping } from "../../../../server/listener/socket-server.js";
+import { ProducerIds } from "../../../../server/routing/producer-ids.js";
+import { MalformedMessageError } from "../../protocol/malformed-message-error.js";
+import type { KafkaAddress, KafkaEdge } from "./api.js";
+import { ApiTable } from "./api-table.js";
+import { Connection } from "./connection.js";
+import { servedApis } from "./served-apis.js";
+import { Session } from "./session.js";
+
+const LOGIN_MESSAGES = {
+  credentialsRequired: "this broker requires a login; set the client to SASL, or give it a certificate",
+  encryptionRequired: "the client uses SASL without TLS; use SASL_SSL, or set auth.allowPlaintext if the network encrypts",
+};
+
+export interface KafkaListenerOptions extends ListenerParts, Pick<KafkaEdge, "settings" | "statistics" | "logBytesOf"> {
+  /** Default: `servedApis`. */
+  readonly apis?: typeof servedApis;
+}
+
+/** The server for Kafka clients. */
+export class KafkaListener implements Listener {
+  readonly #options: KafkaListenerOptions;
+  readonly #listener: SocketListener;
+  readonly #stopped = new AbortController();
+
+  constructor(options: KafkaListenerOptions) {
+    const { port, sockets, routing, logger, metrics, settings, statistics, logBytesOf, apis = servedApis } = options;
+    const { budget } = sockets;
+    const stopped = this.#stopped.signal;
+    setMaxListeners(0, stopped);
+    this.#options = options;
+    const addressOf = (nodeId: NodeId): KafkaAddress | undefined => this.#addressOf(nodeId);
+    const edge = { routing, logger, metrics, settings, statistics, logBytesOf, producerIds: new ProducerIds(routing), stopped, addressOf };
+    const table = new ApiTable(apis(edge), metrics, routing.view);
+    this.#listener = sockets.serve(port, {
+      messages: LOGIN_MESSAGES,
+      accept: ({ socket, session, failed, ended }) =>
+        new Connection({ socket, budget, handler: new Session(table, session, stopped), failed: (error) => failed(refusalOf(error)), ended }),
+      closed: (reason) => metrics.counter("quire_kafka_connections_closed_total", { reason }).add(),
+    });
+    metrics.gauge("quire_kafka_connections", (report) => report(this.#listener.connections, {}));
+    metrics.gauge("quire_kafka_request_bytes", (report) => report(budget.bytes, {}));
+  }
+
+  start(): Promise<void> {
+    return this.#listener.start();
+  }
+
+  async stop(graceMs: number): Promise<void> {
+    await this.#listener.stop(graceMs);
+    this.#stopped.abort(stopping());
+  }
+
+  /** A broker without a controller may be the one that is cut off. It names all brokers, so that its clients can leave. */
+  #addressOf(nodeId: NodeId): KafkaAddress | undefined {
+    const { view } = this.#options.routing;
+    const address = nodeId === view.self ? this.#options.port.advertise : view.broker(nodeId)?.listeners?.["kafka"];
+    return address !== undefined && (view.isAlive(nodeId) || view.controller === undefined) ? splitAddress(address) : undefined;
+  }
+}
+
+const refusalOf = (error: unknown): unknown => (error instanceof MalformedMessageError ? new ConnectionRefusal("malformed", error.message) : error);

@@ -1,0 +1,98 @@
+/** Metadata and DescribeCluster: the brokers, the topics and their leaders. */
+import { maySee } from "../../../../base/call-context.js";
+import type { NodeId } from "../../../../base/ids.js";
+import type { PartitionInfo, TopicInfo } from "../../../../core/cluster/view.js";
+import { checkReady } from "../../../../server/routing/topics.js";
+import { ZERO_UUID } from "../../protocol/empty-values.js";
+import { ErrorCode } from "../../protocol/error-codes.js";
+import { DescribeCluster, type DescribeClusterRequest, type DescribeClusterResponse } from "../../protocol/generated/describe-cluster.js";
+import { Metadata, type MetadataRequest, type MetadataResponse } from "../../protocol/generated/metadata.js";
+import { type KafkaCall, type KafkaEdge, type ServedApi, serve } from "./api.js";
+import { authorizedOperations } from "./authorized-operations.js";
+import { findNamedTopics } from "./find-named-topics.js";
+
+type TopicMetadata = NonNullable<MetadataResponse["topics"]>[number];
+
+/** The `endpointType` of DescribeCluster that asks for brokers, and not for Kafka's separate controllers. */
+const BROKER_ENDPOINTS = 1;
+const FIRST_VERSION_WITH_NULL_NAMES = 12;
+
+export const metadataApis = (edge: KafkaEdge): ServedApi[] => [
+  serve(Metadata, (request, call) => metadata(edge, request, call)),
+  serve(DescribeCluster, (request, call) => describeCluster(edge, request, call)),
+];
+
+async function metadata(edge: KafkaEdge, request: MetadataRequest, call: KafkaCall): Promise<MetadataResponse> {
+  const { view } = edge.routing;
+  checkReady(view);
+  // Version 0 has no null list.
+  const asked = call.version === 0 && request.topics?.length === 0 ? null : request.topics;
+  const names = new Set(asked?.flatMap(({ name, topicId }) => (topicId === ZERO_UUID ? (name ?? []) : [])));
+  const ids = new Set(asked?.flatMap(({ topicId }) => (topicId === ZERO_UUID ? [] : topicId)));
+  const named = await findNamedTopics(edge, names, request.allowAutoTopicCreation, call);
+  // Brokers and leaders are read in the same turn, so each leader is in the list.
+  const brokers = brokersOf(edge);
+  const listed = new Set(brokers.map(({ nodeId }) => nodeId));
+  const describe = (topic: TopicInfo): TopicMetadata => ({
+    name: topic.name,
+    topicId: topic.topicId,
+    partitions: topic.assignments.map((partition) => describePartition(edge, partition, listed)),
+    ...(request.includeTopicAuthorizedOperations && { topicAuthorizedOperations: authorizedOperations(call, "topic", topic.name) }),
+  });
+  const visible =
+    asked === null || ids.size > 0 ? view.topics().filter(({ name, topicId }) => (asked === null || ids.has(topicId)) && maySee(call, "topic", name)) : [];
+  for (const { topicId } of visible) ids.delete(topicId);
+  const noName = call.version >= FIRST_VERSION_WITH_NULL_NAMES ? null : "";
+  return {
+    brokers,
+    clusterId: view.clusterId,
+    controllerId: controllerOf(edge),
+    topics: [
+      ...[...named].map(([name, found]) => (typeof found === "number" ? { name, errorCode: found } : describe(found))),
+      ...visible.map(describe),
+      ...[...ids].map((topicId) => ({ name: noName, topicId, errorCode: ErrorCode.UNKNOWN_TOPIC_ID })),
+    ],
+    ...(request.includeClusterAuthorizedOperations && { clusterAuthorizedOperations: authorizedOperations(call, "cluster", "") }),
+  };
+}
+
+/** Only a leader knows which replicas are complete, so each connected replica counts as in sync. */
+function describePartition({ routing: { view } }: KafkaEdge, { partition, replicaSetId, replicas }: PartitionInfo, listed: ReadonlySet<NodeId>) {
+  const leader = view.leader(replicaSetId);
+  const replicaNodes = replicas.map(({ nodeId }) => nodeId);
+  const isReachable = leader !== undefined && listed.has(leader.nodeId);
+  return {
+    errorCode: isReachable ? ErrorCode.NONE : ErrorCode.LEADER_NOT_AVAILABLE,
+    partitionIndex: partition,
+    leaderId: isReachable ? leader.nodeId : -1,
+    leaderEpoch: leader?.term ?? -1,
+    replicaNodes,
+    isrNodes: replicaNodes.filter((nodeId) => view.isAlive(nodeId)),
+    offlineReplicas: replicaNodes.filter((nodeId) => !view.isAlive(nodeId)),
+  };
+}
+
+function describeCluster(edge: KafkaEdge, request: DescribeClusterRequest, call: KafkaCall): DescribeClusterResponse {
+  if (request.endpointType !== BROKER_ENDPOINTS) {
+    return { errorCode: ErrorCode.MISMATCHED_ENDPOINT_TYPE, errorMessage: "Quire has no separate controllers; use --bootstrap-server" };
+  }
+  return {
+    errorMessage: null,
+    clusterId: edge.routing.view.clusterId,
+    controllerId: controllerOf(edge),
+    brokers: brokersOf(edge).map(({ nodeId, ...broker }) => ({ brokerId: nodeId, ...broker })),
+    ...(request.includeClusterAuthorizedOperations && { clusterAuthorizedOperations: authorizedOperations(call, "cluster", "") }),
+  };
+}
+
+const brokersOf = (edge: KafkaEdge) =>
+  edge.routing.view.brokers().flatMap(({ nodeId, rack }) => {
+    const address = edge.addressOf(nodeId);
+    return address === undefined ? [] : [{ nodeId, ...address, rack: rack === "" ? null : rack }];
+  });
+
+/** Clients send their changes to this broker. Every broker can forward them. */
+function controllerOf(edge: KafkaEdge): NodeId {
+  const { controller, self } = edge.routing.view;
+  return controller !== undefined && edge.addressOf(controller) !== undefined ? controller : self;
+}

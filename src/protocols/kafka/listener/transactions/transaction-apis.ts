@@ -1,0 +1,26 @@
+import { AddOffsetsToTxn } from "../../protocol/generated/add-offsets-to-txn.js";
+import { AddPartitionsToTxn } from "../../protocol/generated/add-partitions-to-txn.js";
+import { EndTxn, type EndTxnRequest, type EndTxnResponse } from "../../protocol/generated/end-txn.js";
+import { InitProducerId } from "../../protocol/generated/init-producer-id.js";
+import { type KafkaCall, type KafkaEdge, type ServedApi, serve } from "../server/api.js";
+import { addOffsetsToTxn, addPartitionsToTxn } from "./add-to-transaction.js";
+import { initProducerId } from "./init-producer-id.js";
+import { TransactionEdge } from "./transaction-edge.js";
+
+export function transactionApis(kafkaEdge: KafkaEdge): ServedApi[] {
+  const edge = new TransactionEdge(kafkaEdge);
+  return [
+    serve(InitProducerId, (request, call) => initProducerId(edge, request, call)),
+    serve(AddPartitionsToTxn, (request, call) => addPartitionsToTxn(edge, request, call)),
+    serve(AddOffsetsToTxn, (request, call) => addOffsetsToTxn(edge, request, call)),
+    serve(EndTxn, (request, call) => endTxn(edge, request, call)),
+  ];
+}
+
+function endTxn(edge: TransactionEdge, { transactionalId, producerId, producerEpoch, committed }: EndTxnRequest, call: KafkaCall): Promise<EndTxnResponse> {
+  const refuse = (errorCode: number): EndTxnResponse => ({ errorCode });
+  return edge.withId(call, { transactionalId, fencedFrom: 2 }, refuse, async (coordinator) => {
+    await coordinator.end({ transactionalId, producerId, producerEpoch }, committed);
+    return {};
+  });
+}

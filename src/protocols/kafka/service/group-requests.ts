@@ -1,0 +1,115 @@
+/** The requests with which operators and statistics reach the coordinators of Kafka's groups, and the leaders of their topics. Between brokers, they travel as JSON. */
+import { unreachable } from "../../../base/assert.js";
+import type { CallContext } from "../../../base/call-context.js";
+import { QuireError } from "../../../base/errors.js";
+import type { Offset } from "../../../base/ids.js";
+import { limits } from "../../../base/limits.js";
+import { metadataBehind } from "../../../base/refusals.js";
+import { groupNotEmpty } from "../../../core/cluster/metadata/group-change.js";
+import type { TopicPartition } from "../../../core/cluster/view.js";
+import type { GroupPlace } from "../../../server/routing/describe-group.js";
+import type { GroupOffset } from "../../../server/routing/group-offsets.js";
+import { mapSome } from "../../../server/routing/map-some.js";
+import { fromOutcome, type Outcome, toOutcome } from "../../../server/routing/peer-outcome.js";
+import type { Routing } from "../../../server/routing/routing.js";
+import type { OffsetToCommit } from "../state/groups/kafka-groups-port.js";
+import { type CoordinatedPart, describeLocally, kafkaGroupNotFound, type ListedGroups, listLocally } from "./local-descriptions.js";
+
+export interface CommittedAt extends TopicPartition {
+  readonly offset: number;
+  /** From feature level 10 on. */
+  readonly metadata?: string | undefined;
+}
+
+/** Each request is for the leader of its partition. */
+export type KafkaGroupRequest = TopicPartition &
+  (
+    | { readonly kind: "list"; readonly prefix: string; readonly after: string | undefined }
+    | { readonly kind: "describe"; readonly group: string; readonly after: GroupPlace }
+    | { readonly kind: "delete"; readonly group: string }
+    | { readonly kind: "reset"; readonly group: string; readonly offsets: readonly CommittedAt[]; readonly validateOnly: boolean }
+    /** The lag that a group with this offset has, and the offset at which it continues. */
+    | { readonly kind: "lag"; readonly offset: number }
+  );
+
+interface Answers {
+  readonly list: ListedGroups;
+  readonly describe: CoordinatedPart;
+  readonly delete: null;
+  /** The offsets before the reset. */
+  readonly reset: readonly (number | null)[];
+  readonly lag: GroupOffset & { readonly nextOffset: number };
+}
+
+type Asked<Kind extends keyof Answers> = KafkaGroupRequest & { readonly kind: Kind };
+
+const ANSWERS_AT_A_TIME = 16;
+
+/** Returns one outcome for each request, in the same order. Requires feature level 7. */
+export function askEach<Kind extends keyof Answers>(
+  routing: Routing,
+  requests: readonly Asked<Kind>[],
+  context: CallContext,
+): Promise<(Answers[Kind] | QuireError)[]> {
+  return routing.forwarder.runEach<KafkaGroupRequest, unknown>(context, {
+    items: requests,
+    itemsPerCall: limits.offsetsPerRequest,
+    writes: requests.some(({ kind }) => kind === "delete" || kind === "reset"),
+    local: (request) => answer(routing, request),
+    remote: async (broker, some) => ((await broker.askTransactions({ kind: "kafka-groups", requests: some })) as Outcome[]).map(fromOutcome),
+  }) as Promise<(Answers[Kind] | QuireError)[]>;
+}
+
+export async function ask<Kind extends keyof Answers>(routing: Routing, request: Asked<Kind>, context: CallContext): Promise<Answers[Kind]> {
+  const [outcome] = await askEach<Kind>(routing, [request], context);
+  if (outcome instanceof QuireError) throw outcome;
+  return outcome as Answers[Kind];
+}
+
+/** Answers the requests of another broker. */
+export const answerKafkaGroupPeer = (routing: Routing, requests: readonly KafkaGroupRequest[]): Promise<readonly Outcome[]> =>
+  mapSome(requests, ANSWERS_AT_A_TIME, (request) => answer(routing, request).then((answer): Outcome => ({ answer }), toOutcome));
+
+async function answer(routing: Routing, request: KafkaGroupRequest): Promise<Answers[keyof Answers]> {
+  const { dataPlane, view } = routing;
+  switch (request.kind) {
+    case "list":
+      return listLocally(routing, request);
+    case "describe":
+      return describeLocally(routing, request);
+    case "delete":
+      return await deleteLocally(routing, request.group);
+    case "reset":
+      return await resetLocally(routing, request);
+    case "lag": {
+      const { topic, partition, offset } = request;
+      const { term, ...lag } = await dataPlane.committedOffset({ topic, partition, group: "", owner: undefined, assumedOffset: offset as Offset });
+      return { ...lag, leader: { nodeId: view.self, term } };
+    }
+    default:
+      return unreachable(request);
+  }
+}
+
+async function deleteLocally({ dataPlane }: Routing, group: string): Promise<null> {
+  const coordinator = dataPlane.kafkaGroups.of(group);
+  const refusal = await coordinator.deleteGroup(group);
+  if (refusal === undefined) return null;
+  throw refusal.refusal === "NON_EMPTY_GROUP" ? groupNotEmpty(group, coordinator.describe(group)?.members.length ?? 0) : kafkaGroupNotFound(group);
+}
+
+async function resetLocally({ dataPlane, view }: Routing, { group, offsets, validateOnly }: Asked<"reset">): Promise<Answers["reset"]> {
+  const coordinator = dataPlane.kafkaGroups.of(group);
+  const members = coordinator.describe(group)?.members.length ?? 0;
+  if (members > 0) throw groupNotEmpty(group, members);
+  const commits = offsets.map((at): OffsetToCommit => {
+    const replicaSetId = view.partition(at)?.replicaSetId;
+    // The broker that the client asked has found the partition. If it was deleted since, that broker refuses the retry.
+    if (replicaSetId === undefined) throw metadataBehind(view.self, at.topic);
+    return { replicaSetId, offset: at.offset, leaderEpoch: -1, metadata: at.metadata ?? "" };
+  });
+  const before = commits.map(({ replicaSetId }) => coordinator.stored.groups.get(group)?.offsets.get(replicaSetId)?.offset ?? null);
+  const refusal = validateOnly ? undefined : await coordinator.commitOffsets(group, commits);
+  if (refusal !== undefined) throw new QuireError("QUOTA_EXCEEDED", refusal.message ?? refusal.refusal);
+  return before;
+}

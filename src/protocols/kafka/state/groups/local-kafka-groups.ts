@@ -1,0 +1,103 @@
+import { assert } from "../../../../base/assert.js";
+import { QuireError } from "../../../../base/errors.js";
+import type { Timer } from "../../../../base/ports.js";
+import { KAFKA_GROUPS_TOPIC } from "../../../../base/topics/coordinator-topic.js";
+import { PartitionState } from "../../../../core/broker/partition/partition-state.js";
+import type { TopicPartition } from "../../../../core/cluster/view.js";
+import type { Replica } from "../../../../core/replica/replica-ports.js";
+import { KafkaGroupCoordinator, type KafkaGroupServices } from "./kafka-group-coordinator.js";
+import { kafkaCoordinatorOf } from "./kafka-groups-port.js";
+
+/** The longest time between two searches for expired offsets. */
+const EXPIRY_MS_MAX = 60_000;
+const EXPIRY_MS_MIN = 100;
+
+/** The coordinators of Kafka's groups among the partitions that this broker leads. Without any, it has no timer. */
+export class LocalKafkaGroups {
+  readonly #services: KafkaGroupServices;
+  /** By partition number. */
+  readonly #led = new Map<number, { readonly coordinator: KafkaGroupCoordinator; readonly unwatch: () => void }>();
+  readonly #unwatchView: () => void;
+  #expiry: Timer | undefined;
+
+  constructor(services: KafkaGroupServices) {
+    this.#services = services;
+    // A new leader starts without a request, because the sessions of members that have died must end.
+    this.#unwatchView = services.view.watch(() => this.#refresh());
+  }
+
+  /** Returns the coordinator of a group. @throws QuireError as `ServedPartitions.serving`; TOPIC_NOT_FOUND before the first group of the cluster */
+  of(groupId: string): KafkaGroupCoordinator {
+    return this.at(kafkaCoordinatorOf(groupId));
+  }
+
+  /** Returns the coordinator of a partition of `$groups`. @throws QuireError as `of` */
+  at(at: TopicPartition): KafkaGroupCoordinator {
+    assert(at.topic === KAFKA_GROUPS_TOPIC, "groups are coordinated in their internal topic");
+    return this.#coordinatorOf(at.partition, this.#services.partitions.serving(at).replica);
+  }
+
+  /** Returns the coordinators of this broker that are serving. */
+  coordinators(): KafkaGroupCoordinator[] {
+    this.#refresh();
+    return [...this.#led.values()].map(({ coordinator }) => coordinator);
+  }
+
+  /** Whether this broker was just elected for a partition, whose groups are still missing from `coordinators`. */
+  get isLoading(): boolean {
+    return this.#replicas().some(([, replica]) => replica.role === "leader" && !replica.serving);
+  }
+
+  close(): void {
+    this.#unwatchView();
+    for (const partition of this.#led.keys()) this.#drop(partition);
+  }
+
+  #replicas(): [partition: number, replica: Replica][] {
+    const { view, replicaOf, partitions } = this.#services;
+    return (view.topic(KAFKA_GROUPS_TOPIC)?.assignments ?? []).flatMap(({ partition, replicaSetId }): [number, Replica][] => {
+      const replica = replicaOf(replicaSetId);
+      return replica !== undefined && partitions.runs(replica) ? [[partition, replica]] : [];
+    });
+  }
+
+  #refresh(): void {
+    for (const partition of this.#led.keys()) this.#dropIfLost(partition);
+    for (const [partition, replica] of this.#replicas()) if (replica.serving) this.#coordinatorOf(partition, replica);
+  }
+
+  #coordinatorOf(partition: number, replica: Replica): KafkaGroupCoordinator {
+    this.#dropIfLost(partition);
+    const known = this.#led.get(partition);
+    if (known !== undefined) return known.coordinator;
+    assert(replica.machine instanceof PartitionState, "coordinators are partitions");
+    const { clock, settings } = this.#services;
+    const coordinator = new KafkaGroupCoordinator({ topic: KAFKA_GROUPS_TOPIC, partition }, replica, replica.machine, this.#services);
+    this.#led.set(partition, { coordinator, unwatch: replica.watch(() => this.#dropIfLost(partition)) });
+    this.#expiry ??= clock.every(Math.max(EXPIRY_MS_MIN, Math.min(EXPIRY_MS_MAX, settings.offsetsRetentionMs / 4)), () => this.#expire());
+    return coordinator;
+  }
+
+  #dropIfLost(partition: number): void {
+    if (this.#led.get(partition)?.coordinator.isLed === false) this.#drop(partition);
+  }
+
+  #drop(partition: number): void {
+    const led = this.#led.get(partition);
+    this.#led.delete(partition);
+    led?.unwatch();
+    led?.coordinator.close();
+    if (this.#led.size > 0) return;
+    this.#expiry?.cancel();
+    this.#expiry = undefined;
+  }
+
+  #expire(): void {
+    for (const coordinator of this.coordinators()) {
+      coordinator.expire().catch((thrown: unknown) => {
+        if (!(thrown instanceof QuireError)) throw thrown;
+        this.#services.logger.debug({ ...coordinator.at, why: thrown.message }, "could not delete expired offsets; trying again later");
+      });
+    }
+  }
+}

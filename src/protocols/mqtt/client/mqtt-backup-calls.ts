@@ -1,0 +1,37 @@
+import { MQTT_LEVEL } from "../../../base/feature-level.js";
+import { type BackupClient, LeaderCalls } from "../../../client/backup/leader-calls.js";
+import type * as messages from "../../../wire/messages/backup-messages.js";
+import type { Init } from "../../../wire/messages/messages.js";
+import type { UnaryMethod } from "../../../wire/method.js";
+import { backupService } from "../../../wire/services.js";
+
+/** The calls of backup.proto for MQTT. Every broker answers them, and all can be repeated. @internal */
+export class MqttBackupCalls {
+  readonly #client: BackupClient;
+  readonly #leaders: LeaderCalls;
+  readonly exportRetained = this.#caller(backupService.ExportMqttRetained);
+  readonly restoreRetained = this.#caller(backupService.RestoreMqttRetained);
+  readonly exportSessions = this.#caller(backupService.ExportMqttSessions);
+  readonly stageSessions = this.#caller(backupService.StageMqttSessions);
+  readonly restoreSessions = this.#caller(backupService.RestoreMqttSessions);
+
+  constructor(client: BackupClient) {
+    this.#client = client;
+    this.#leaders = new LeaderCalls(client);
+  }
+
+  /** Asks the controller first, because another broker may not know of the first use of MQTT yet. */
+  async sources({ withCoordinators = false } = {}): Promise<messages.ListMqttSourcesResponse> {
+    const { calls, cache } = this.#client.metadata;
+    if (cache.featureLevel < MQTT_LEVEL) return { version: 0, topics: [], coordinators: [] };
+    return await calls.callAt(cache.address(cache.controllerNodeId), backupService.ListMqttSources, { withCoordinators }, this.#limits());
+  }
+
+  #caller<Request, Response>(method: UnaryMethod<Request, Response>): (request: Init<Request>) => Promise<Response> {
+    return (request) => this.#leaders.repeat(() => this.#client.metadata.calls.call(method, request, this.#limits(), () => {}));
+  }
+
+  #limits(): { readonly timeoutMs: number } {
+    return { timeoutMs: this.#client.options.adminTimeoutMs };
+  }
+}

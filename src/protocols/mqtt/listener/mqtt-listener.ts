@@ -1,0 +1,20 @@
+import type { Clock } from "../../../base/ports.js";
+import type { ListenerParts, SocketListener } from "../../../server/listener/listener.js";
+import { Connection } from "./connection/connection.js";
+import type { MqttEdge } from "./connection/mqtt-edge.js";
+import { Turn } from "./connection/turn.js";
+
+const LOGIN_MESSAGES = {
+  credentialsRequired: "this broker requires a login; give the client a user name and a password, or a certificate",
+  encryptionRequired: "the client has sent its password without TLS; use mqtts:// or wss://, or set auth.allowPlaintext if the network encrypts",
+};
+
+export interface MqttListenerOptions extends Pick<ListenerParts, "port" | "sockets">, Pick<MqttEdge, "settings" | "hosts" | "sessions" | "random"> {
+  readonly clock: Clock;
+}
+
+/** Returns the server for MQTT clients. */
+export function mqttListener({ port, sockets, clock, ...shared }: MqttListenerOptions): SocketListener {
+  const edge: MqttEdge = { ...shared, budget: sockets.budget, turn: new Turn(clock) };
+  return sockets.serve(port, { messages: LOGIN_MESSAGES, accept: (accepted) => new Connection(edge, accepted) });
+}

@@ -1,0 +1,57 @@
+import { assert } from "../../../base/assert.js";
+import { KIB, MIB } from "../../../base/limits.js";
+
+/** The limits of names, sessions and deliveries. Replicas apply those under `coordinator`, so a change of one needs a feature level. */
+export const mqttLimits = {
+  /** A name or a filter, in UTF-8. */
+  nameBytes: 4 * KIB,
+  nameLevels: 64,
+  clientIdBytes: 512,
+  subscriptionsPerSession: 1_000,
+  /** The approximate memory of all filters of a session. */
+  filterBytesPerSession: 512 * KIB,
+  /** A will with its name and properties. Each replica of its coordinator keeps it in memory. */
+  willBytes: 64 * KIB,
+  /** The upper bound of the setting `mqtt.inflightMax`. */
+  inflight: 1_024,
+  /** Coordinators use the packet ids up to this one, and hosts those above it. */
+  storedPacketIdMax: 0x7fff,
+
+  coordinator: {
+    /** The approximate size of sessions, wills, subscriptions and the outbox above which no more are accepted. */
+    sessionBytes: 64 * MIB,
+    /** The size of the outbox above which a message with QoS 2 ends its connection. Wills always enter it. */
+    outboxBytes: 32 * MIB,
+    /** The runs of consecutive offsets in all backlogs. Beyond it, the longest backlogs lose their oldest messages. */
+    backlogRuns: 500_000,
+    /** The deliveries that wait for an acknowledgement. Beyond it, each client has only one. */
+    flights: 200_000,
+    /** The ids of QoS 2 messages that wait for PUBREL. Beyond it, each client has only `receivedIdsWhenShort`. */
+    receivedIds: 500_000,
+    receivedIdsWhenShort: 32,
+  },
+
+  /** The time for which a host and a coordinator may be out of touch. The host then closes the connections, and the coordinator sends their wills. */
+  graceMs: 10_000,
+  /** How long a CONNECT waits for the last messages and acknowledgements of the connection that it replaces. */
+  takeoverMs: 2_000,
+  /** The time limit of a CONNECT, a SUBSCRIBE, and a request to a leader. */
+  requestMs: 20_000,
+  heartbeatMs: 1_000,
+  /** A pipe between two brokers is closed after this many heartbeats without a byte. */
+  silentHeartbeats: 4,
+
+  /** The unanswered messages of one connection, and of all connections, above which the broker stops reading. */
+  publishingBytes: MIB,
+  publishingBytesPerBroker: 64 * MIB,
+  /** A backlog is read in whole batches, so they are small. */
+  batchBytes: 128 * KIB,
+  /** The decoded batches that a broker keeps. */
+  cacheBytes: 24 * MIB,
+  /** The messages that wait in the memory of a broker for all its connections. Beyond it, each connection may have only `queuedWhenShort`. */
+  queuedPerBroker: 2_000_000,
+  queuedWhenShort: 100,
+} as const;
+
+assert(mqttLimits.heartbeatMs * mqttLimits.silentHeartbeats < mqttLimits.graceMs / 2, "a host can replace a silent pipe within the grace period");
+assert(mqttLimits.takeoverMs < mqttLimits.requestMs, "a CONNECT outlasts its takeover");

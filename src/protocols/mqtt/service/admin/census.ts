@@ -1,0 +1,56 @@
+import type { Clock } from "../../../../base/ports.js";
+import { visitInTurns } from "../../../../base/visit-in-turns.js";
+import type { MqttTotals } from "../../model/descriptions.js";
+
+export type Sums = Record<"subscriptions" | "backlog" | "inflight", number>;
+
+export function totalsOf(parts: readonly Partial<MqttTotals>[]): MqttTotals {
+  const totals = { online: 0, offline: 0, subscriptions: 0, sharedGroups: 0, backlog: 0, inflight: 0, outbox: 0 };
+  for (const part of parts) for (const key of Object.keys(totals) as (keyof MqttTotals)[]) totals[key] += part[key] ?? 0;
+  return totals;
+}
+
+/** A result is reused for this long for each item: ten seconds in a coordinator of a cluster with a million sessions. */
+const REUSE_MS_PER_ITEM = 0.25;
+const REUSE_MS_MAX = 15_000;
+
+/** The sums that need a scan. It runs in turns and only on demand, and all readers share it. */
+export class Census {
+  readonly #clock: Clock;
+  readonly #items: () => Iterator<Partial<Sums>>;
+  #sums: Sums = { subscriptions: 0, backlog: 0, inflight: 0 };
+  #counted: Promise<Sums> | undefined;
+  #freshUntilMs = 0;
+
+  constructor(clock: Clock, items: () => Iterator<Partial<Sums>>) {
+    this.#clock = clock;
+    this.#items = items;
+  }
+
+  /** Does not wait for a scan that takes more than one turn. */
+  latest(): Sums {
+    void this.fresh();
+    return this.#sums;
+  }
+
+  fresh(): Promise<Sums> {
+    if (this.#counted !== undefined && this.#clock.monotonicMs() < this.#freshUntilMs) return this.#counted;
+    const sums = { subscriptions: 0, backlog: 0, inflight: 0 };
+    let count = 0;
+    const add = ({ subscriptions = 0, backlog = 0, inflight = 0 }: Partial<Sums>): void => {
+      count += 1;
+      sums.subscriptions += subscriptions;
+      sums.backlog += backlog;
+      sums.inflight += inflight;
+    };
+    this.#freshUntilMs = Number.POSITIVE_INFINITY;
+    this.#counted = new Promise((resolve) =>
+      visitInTurns(this.#clock, this.#items(), add, () => {
+        this.#freshUntilMs = this.#clock.monotonicMs() + Math.min(REUSE_MS_MAX, Math.floor(count * REUSE_MS_PER_ITEM));
+        this.#sums = sums;
+        resolve(sums);
+      }),
+    );
+    return this.#counted;
+  }
+}

@@ -1,0 +1,33 @@
+/** Describes the state of a coordinator. */
+import type { MqttClient, MqttSelection, MqttSharedGroup, MqttSubscription } from "../../model/descriptions.js";
+import { optionsOf } from "../../model/subscription.js";
+import type { SharedGroup } from "../../state/sessions/shared-groups.js";
+import type { StoredSession } from "../../state/sessions/stored-session.js";
+import { brokerOfHost } from "../coordinator/hosts.js";
+
+/** Agrees with `SessionParts.isStored`, so either the coordinator or the host describes a session. */
+export const isStored = ({ expiryMs, connection }: StoredSession): boolean => expiryMs > 0 || connection?.isPresent === true;
+
+export function clientOf({ clientId, user, connection, sinceMs, expiryMs, subscriptions, shares, flights, lost }: StoredSession): MqttClient {
+  let backlog = 0;
+  for (const subscription of subscriptions) backlog += subscription.backlog;
+  const nodeId = connection && brokerOfHost(connection.host);
+  return { clientId, user, nodeId, sinceMs, expiryMs, subscriptions: subscriptions.length + (shares?.size ?? 0), backlog, inflight: flights?.size ?? 0, lost };
+}
+
+export const filtersOf = ({ subscriptions, shares }: StoredSession): MqttSubscription[] => [
+  ...subscriptions.map(({ list, grant, backlog }) => ({ filter: list.filter, ...optionsOf(grant), backlog })),
+  ...Array.from(shares ?? [], ([filter, { grant }]) => ({ filter, ...optionsOf(grant) })),
+];
+
+export function groupOf({ filter, members, online, subscription, returned, lost }: SharedGroup): MqttSharedGroup {
+  let inflight = 0;
+  for (const { loans } of members.values()) inflight += loans.size;
+  return { filter, members: members.size, online, backlog: subscription.backlog + returned.length, inflight, lost };
+}
+
+export function ifSelected(client: MqttClient, { contains, user, state, nodeId }: MqttSelection): MqttClient | undefined {
+  if (contains && !client.clientId.includes(contains) && !client.user.includes(contains)) return undefined;
+  if ((user && client.user !== user) || (nodeId && client.nodeId !== nodeId)) return undefined;
+  return state && (state === "online") !== (client.nodeId !== undefined) ? undefined : client;
+}

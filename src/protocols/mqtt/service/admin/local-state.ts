@@ -1,0 +1,148 @@
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import { limits } from "../../../../base/limits.js";
+import { metadataNotRead } from "../../../../base/refusals.js";
+import { findState } from "../../../../core/broker/partition/partition-state.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { MqttClient, MqttSelection, MqttSharedGroup, MqttSharedGroupDetail, MqttSubscription, MqttTotals } from "../../model/descriptions.js";
+import type { DropReason, MqttReport } from "../../model/losses.js";
+import { CoordinatorState } from "../../state/sessions/coordinator-state.js";
+import type { SeatId, Will } from "../../state/sessions/steps.js";
+import { Tables } from "../../state/sessions/tables.js";
+import { brokerOfHost } from "../coordinator/hosts.js";
+import { partitionAt } from "../feed/source-ranges.js";
+import { Census, type Sums, totalsOf } from "./census.js";
+import { clientOf, filtersOf, groupOf, ifSelected, isStored } from "./describe.js";
+import { type Page, type PageQuery, scanPage } from "./pages.js";
+
+export type ListQuery = PageQuery & MqttSelection;
+
+export interface HostedDetail {
+  readonly client: MqttClient;
+  readonly filters: readonly MqttSubscription[];
+}
+
+export interface StoredDetail extends HostedDetail {
+  readonly serial: number;
+  readonly isStored: boolean;
+  readonly seat: SeatId | undefined;
+  readonly will: Will | undefined;
+}
+
+const keyOf = ({ clientId }: MqttClient): string => clientId;
+
+/** Describes this broker's coordinators and connections. The requests and answers of `MqttOperator`'s calls are part of the protocol between brokers. */
+export class LocalState {
+  readonly #routing: Routing;
+  readonly #stored = new WeakMap<Tables, Census>();
+  readonly #hosted: Census;
+
+  constructor(routing: Routing) {
+    this.#routing = routing;
+    this.#hosted = new Census(routing.clock, function* () {
+      for (const session of routing.mqtt.sessions.all()) yield session.isStored ? {} : session.describe();
+    });
+  }
+
+  /** This broker's share of the cluster's totals, without a wait. */
+  totals(): MqttTotals {
+    return totalsOf([this.#hosted.latest(), ...this.#led().flatMap((tables) => [sizesOf(tables), this.#censusOf(tables).latest()])]);
+  }
+
+  report(): MqttReport {
+    const { mqtt, time } = this.#routing;
+    let [fullness, outboxWaitMs] = [0, 0];
+    for (const { ledger, outbox } of this.#led()) {
+      const [oldest] = outbox.parcels.values();
+      fullness = Math.max(fullness, (ledger.counts.bytes + ledger.counts.outboxBytes) / ledger.limits.sessionBytes);
+      if (oldest !== undefined) outboxWaitMs = Math.max(outboxWaitMs, Math.round(time.now().earliestMs - oldest.timestampMs));
+    }
+    return { losses: mqtt.dropped.recent(), fullness, outboxWaitMs };
+  }
+
+  async storedTotals(id: ReplicaSetId): Promise<MqttTotals> {
+    const tables = await this.#tablesAt(id);
+    return totalsOf([sizesOf(tables), await this.#censusOf(tables).fresh()]);
+  }
+
+  async hostedTotals(): Promise<Sums & { readonly dropped: readonly (readonly [DropReason, number])[] }> {
+    return { ...(await this.#hosted.fresh()), dropped: [...this.#routing.mqtt.dropped.totals] };
+  }
+
+  async storedClients(id: ReplicaSetId, query: ListQuery): Promise<Page<MqttClient>> {
+    const sessions = (await this.#tablesAt(id)).sessions.byClientId.values();
+    return await scanPage(this.#routing.clock, sessions, query, { select: (each) => (isStored(each) ? ifSelected(clientOf(each), query) : undefined), keyOf });
+  }
+
+  hostedClients(query: ListQuery): Promise<Page<MqttClient>> {
+    const { clock, mqtt } = this.#routing;
+    return scanPage(clock, mqtt.sessions.all(), query, { select: (each) => (each.isStored ? undefined : ifSelected(each.describe(), query)), keyOf });
+  }
+
+  async storedClient(id: ReplicaSetId, clientId: string): Promise<StoredDetail | null> {
+    const session = (await this.#tablesAt(id)).sessions.byClientId.get(clientId);
+    if (session === undefined) return null;
+    const { serial, connection: seat, will } = session;
+    return { client: clientOf(session), filters: filtersOf(session), serial, isStored: isStored(session), seat, will };
+  }
+
+  async hostedClient(seat: SeatId & { readonly partition: ReplicaSetId }): Promise<HostedDetail | null> {
+    const session = this.#routing.mqtt.sessions.at(seat.partition, seat);
+    return session === undefined ? null : { client: session.describe(), filters: session.filters() };
+  }
+
+  /** The serial keeps a repeated request from deleting the next session of a client that has returned. */
+  async delete(id: ReplicaSetId, { clientId, serial }: { readonly clientId: string; readonly serial: number }): Promise<null> {
+    const { tables, writer } = this.#routing.mqtt.coordinators.at(id);
+    await writer.commit(tables.sessions.byClientId.get(clientId)?.serial === serial ? { kind: "delete", clientId } : { kind: "confirm" });
+    return null;
+  }
+
+  async groups(id: ReplicaSetId, query: ListQuery): Promise<Page<MqttSharedGroup>> {
+    return await scanPage(this.#routing.clock, (await this.#tablesAt(id)).groups.byFilter.values(), query, {
+      select: (group) => (group.filter.includes(query.contains ?? "") ? groupOf(group) : undefined),
+      keyOf: ({ filter }) => filter,
+    });
+  }
+
+  async group(id: ReplicaSetId, filter: string): Promise<MqttSharedGroupDetail | null> {
+    const group = (await this.#tablesAt(id)).groups.byFilter.get(filter);
+    if (group === undefined) return null;
+    const query = { order: "inflight", countMax: limits.pageSize } as const;
+    const { rows }: Page<MqttSharedGroupDetail["clients"][number]> = await scanPage(this.#routing.clock, group.members.values(), query, {
+      select: ({ clientId, seat, loans }) => ({ clientId, nodeId: seat && brokerOfHost(seat.host), inflight: loans.size }),
+      keyOf: ({ clientId }) => clientId,
+    });
+    return { ...groupOf(group), clients: rows.map(({ item }) => item) };
+  }
+
+  #led(): Tables[] {
+    return Array.from(this.#routing.mqtt.coordinators.led.values(), ({ tables }) => tables);
+  }
+
+  /** Confirms the leadership without a write, and starts no coordinator for a partition that has never had a session. */
+  async #tablesAt(id: ReplicaSetId): Promise<Tables> {
+    const { view, dataPlane, mqttBroker } = this.#routing;
+    const at = partitionAt(this.#routing, id);
+    if (at === undefined) throw metadataNotRead(view.self);
+    await dataPlane.confirmedRange(at);
+    return findState(mqttBroker.partitions.serving(at).replica, CoordinatorState)?.tables ?? new Tables();
+  }
+
+  #censusOf(tables: Tables): Census {
+    const census = this.#stored.get(tables) ?? new Census(this.#routing.clock, () => subscribersOf(tables));
+    this.#stored.set(tables, census);
+    return census;
+  }
+}
+
+function* subscribersOf({ sessions, groups }: Tables): Generator<Partial<Sums>> {
+  for (const session of sessions.byClientId.values()) yield clientOf(session);
+  for (const group of groups.byFilter.values()) yield groupOf(group);
+}
+
+const sizesOf = ({ sessions: { seats, byClientId }, groups, outbox }: Tables): Partial<MqttTotals> => ({
+  online: seats.size,
+  offline: byClientId.size - seats.size,
+  sharedGroups: groups.byFilter.size,
+  outbox: outbox.parcels.size,
+});

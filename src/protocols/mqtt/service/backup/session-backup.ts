@@ -1,0 +1,186 @@
+import { QuireError } from "../../../../base/errors.js";
+import { EXACT_COPIES_LEVEL } from "../../../../base/feature-level.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import type { Timer } from "../../../../base/ports.js";
+import { topicNotFound } from "../../../../base/refusals.js";
+import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
+import { abortable } from "../../../../base/waiting.js";
+import { mapSome } from "../../../../server/routing/map-some.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { exportRows, lastingIn, lastingSessionsIn } from "../../state/sessions/backup/export-rows.js";
+import type { RestoredPartition, RestoreStep } from "../../state/sessions/backup/restore-steps.js";
+import { type RowOf, savedLimits } from "../../state/sessions/backup/saved-rows.js";
+import type { Refusal } from "../../state/sessions/steps.js";
+import type { Tables } from "../../state/sessions/tables.js";
+import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
+
+/** backup.proto describes the fields of these three types. */
+interface SessionPage {
+  readonly page: string;
+  readonly nextPageToken: string;
+  readonly sessions: number;
+  readonly topicIds: readonly string[];
+}
+
+interface CoordinatorUse {
+  readonly lasting: number;
+  readonly origin: string;
+}
+
+interface RestoredTopic {
+  readonly savedTopicId: string;
+  readonly topic: string;
+  readonly endOffsets: readonly number[];
+}
+
+/** The pages of one moment. */
+interface Image extends Pick<SessionPage, "sessions" | "topicIds"> {
+  readonly id: string;
+  readonly pages: readonly string[];
+}
+
+const IMAGE_IDLE_MS = 120_000;
+const SOURCES_AT_A_TIME = 16;
+
+/** Exports and restores the sessions of coordinators, which are named by their numbers. src/tools/backup/README.md has the design. All methods throw `QuireError`. */
+export class SessionBackup {
+  readonly #routing: Routing;
+  /** At most one for each coordinator. An image stays valid after this broker's term. */
+  readonly #images = new Map<ReplicaSetId, { readonly image: Image; readonly timer: Timer }>();
+  readonly #askPage: LeaderCall<string, SessionPage>;
+  readonly #askUse: LeaderCall<null, CoordinatorUse>;
+  readonly #askStep: LeaderCall<RestoreStep, number>;
+
+  constructor(routing: Routing, calls: LeaderCalls) {
+    this.#routing = routing;
+    this.#askPage = calls.define("backup-page", (id, token) => this.#page(id, token));
+    this.#askUse = calls.define("backup-use", async (id) => {
+      const { tables, writer } = routing.mqtt.coordinators.at(id);
+      await writer.commit({ kind: "confirm" });
+      return { lasting: lastingIn(tables), origin: tables.restores.state.done?.origin ?? "" };
+    });
+    this.#askStep = calls.define("backup-step", (id, step) => this.#commit(id, step));
+  }
+
+  /** Empty in a cluster without coordinators. */
+  async uses(): Promise<CoordinatorUse[]> {
+    return await Promise.all((await this.#ids()).map((id) => this.#askUse(id, null)));
+  }
+
+  async export(coordinator: number, pageToken: string): Promise<SessionPage | undefined> {
+    const id = (await this.#ids())[coordinator];
+    return id === undefined ? undefined : await this.#askPage(id, pageToken);
+  }
+
+  /** `checkPage` must have accepted the page. */
+  async stage(coordinator: number, origin: string, number: number, page: string): Promise<void> {
+    if (number === 0) await this.#routing.mqtt.sessions.prepare();
+    await this.#step(coordinator, { kind: "stage", origin, number, page });
+  }
+
+  /** Returns the number of owed messages whose records are not restored. */
+  async restore(
+    coordinator: number,
+    origin: string,
+    { pages, hasSameMappings }: { readonly pages: number; readonly hasSameMappings: boolean },
+    topics: readonly RestoredTopic[],
+  ): Promise<number> {
+    const { view, mqtt } = this.#routing;
+    await mqtt.mappings.catchUp();
+    const sources = new Map(mqtt.mappings.sources().map(({ id, firstOffset }) => [id, firstOffset]));
+    const named = topics.flatMap(({ savedTopicId, topic, endOffsets }) => {
+      const assignments = view.topic(topic)?.assignments.slice(0, endOffsets.length);
+      if (assignments === undefined) throw topicNotFound(topic);
+      return assignments.map(({ partition, replicaSetId: id }) => ({ savedTopicId, partition, id, endOffset: endOffsets[partition] as number }));
+    });
+    const partitions = await mapSome(named, SOURCES_AT_A_TIME, async (each): Promise<RestoredPartition> => {
+      const { highWatermark } = await mqtt.ranges.of(each.id);
+      return { ...each, endOffset: Math.min(each.endOffset, highWatermark), firstOffset: sources.get(each.id) ?? 0 };
+    });
+    for (const { id } of partitions) sources.delete(id);
+    const others = await mapSome([...sources.keys()], SOURCES_AT_A_TIME, async (id) => [id, (await mqtt.ranges.of(id)).readableOffset] as const);
+    const mappings = hasSameMappings && view.featureLevel >= EXACT_COPIES_LEVEL && { mappingsVersion: view.mqtt.version };
+    return await this.#step(coordinator, { kind: "restore", origin, pages, partitions, others, ...mappings });
+  }
+
+  close(): void {
+    for (const id of this.#images.keys()) this.#forget(id);
+  }
+
+  async #ids(): Promise<ReplicaSetId[]> {
+    const { view, mqtt } = this.#routing;
+    if (view.topic(MQTT_TOPIC) === undefined) await mqtt.mappings.catchUp();
+    return view.topic(MQTT_TOPIC)?.assignments.map(({ replicaSetId }) => replicaSetId) ?? [];
+  }
+
+  async #step(coordinator: number, step: RestoreStep): Promise<number> {
+    const id = (await this.#ids())[coordinator];
+    if (id === undefined) throw errorOf("unknown");
+    return await this.#askStep(id, step);
+  }
+
+  async #commit(id: ReplicaSetId, step: RestoreStep): Promise<number> {
+    const { coordinators, mappings } = this.#routing.mqtt;
+    // The feed must know the restored sources.
+    if (step.kind === "restore") await mappings.catchUp();
+    const { tables, writer } = coordinators.at(id);
+    // The successor's matcher begins at the restored positions.
+    const refusal = await (step.kind === "restore" ? writer.commitLast(step) : writer.commit(step));
+    if (refusal !== undefined) throw errorOf(refusal);
+    return tables.restores.state.done?.lost ?? 0;
+  }
+
+  async #page(id: ReplicaSetId, token: string): Promise<SessionPage> {
+    const image = token === "" ? await this.#capture(id) : this.#images.get(id)?.image;
+    const at = token === "" ? 0 : (image?.pages.findIndex((_, number) => token === `${image.id}/${number}`) ?? -1);
+    if (image === undefined || at < 0)
+      throw new QuireError("PRECONDITION_FAILED", "an election, a long pause or another backup has ended this export of MQTT sessions; begin it again");
+    const { pages, sessions, topicIds } = image;
+    const isLast = at + 1 >= pages.length;
+    this.#forget(id);
+    if (!isLast) this.#images.set(id, { image, timer: this.#routing.clock.after(IMAGE_IDLE_MS, () => this.#forget(id)) });
+    return { page: pages[at] ?? "", nextPageToken: isLast ? "" : `${image.id}/${at + 1}`, sessions, topicIds };
+  }
+
+  /** Returns when the outbox of that moment is in the topics, and therefore before the ends that the backup captures next. */
+  async #capture(id: ReplicaSetId): Promise<Image> {
+    const { mqtt, random, view } = this.#routing;
+    await mqtt.mappings.catchUp();
+    const { tables, writer, matcher, shipper, signal } = mqtt.coordinators.at(id);
+    matcher.writePositions();
+    await writer.commit({ kind: "confirm" });
+    const sources = this.#sourcesOf(tables);
+    const topicIds = [...new Set(sources.map(([, , topicId]) => topicId))];
+    const image = { id: random.uuid(), pages: exportRows(tables, sources, view.mqtt.version), sessions: lastingSessionsIn(tables), topicIds };
+    await abortable(new Promise<void>((resolve) => shipper.after(tables.outbox.parcels.keys(), resolve)), signal);
+    return image;
+  }
+
+  /** Backlogs also name partitions that are no longer mapped. */
+  #sourcesOf({ backlogs: { positions }, restores }: Tables): RowOf<"source">[] {
+    const { view, mqtt } = this.#routing;
+    const waived = new Map(restores.state.done?.firstOffsets);
+    const all = new Map(positions);
+    for (const { id, firstOffset } of mqtt.mappings.sources()) {
+      const known = positions.get(id) ?? firstOffset;
+      all.set(id, known < 0 || waived.get(id) === firstOffset ? known : Math.max(known, firstOffset));
+    }
+    return [...all].flatMap(([id, position]) => {
+      const found = view.partitionOf(id);
+      return found === undefined ? [] : [["source", id, found.topic.topicId, found.partition.partition, position] as const];
+    });
+  }
+
+  #forget(id: ReplicaSetId): void {
+    this.#images.get(id)?.timer.cancel();
+    this.#images.delete(id);
+  }
+}
+
+function errorOf(refusal: Refusal): QuireError {
+  const limit = savedLimits.stagedBytes;
+  if (refusal === "full")
+    return new QuireError("QUOTA_EXCEEDED", `the MQTT sessions of a coordinator exceed the limit of ${limit} bytes; use --no-groups`, { details: { limit } });
+  const problem = refusal === "in use" ? "MQTT clients have subscribed during the restore; stop them, and" : "earlier pages of the MQTT sessions are missing;";
+  return new QuireError("PRECONDITION_FAILED", `${problem} run the restore again`);
+}

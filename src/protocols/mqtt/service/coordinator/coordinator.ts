@@ -1,0 +1,75 @@
+import { setMaxListeners } from "node:events";
+import { QuireError } from "../../../../base/errors.js";
+import type { Timer } from "../../../../base/ports.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { CoordinatorState } from "../../state/sessions/coordinator-state.js";
+import type { Tables } from "../../state/sessions/tables.js";
+import type { RequestParts } from "./host-requests.js";
+import { Hosts } from "./hosts.js";
+import { Housekeeping } from "./housekeeping.js";
+import { TICK_MS } from "./leadership.js";
+import { Matcher } from "./matcher.js";
+import { Shipper } from "./shipper.js";
+import { type StepLog, StepWriter } from "./step-writer.js";
+
+/** A successor reads the records of this many ticks again. */
+const POSITIONS_TICKS = 2_000 / TICK_MS;
+
+/** One partition of `$mqtt` while this broker leads it. It ends with the term or a failed entry, and its successor begins from the state alone. */
+export class Coordinator implements RequestParts {
+  readonly routing: Routing;
+  readonly tables: Tables;
+  readonly writer: StepWriter;
+  readonly hosts: Hosts;
+  readonly matcher: Matcher;
+  readonly shipper: Shipper;
+  readonly #ending = new AbortController();
+  readonly signal: AbortSignal = this.#ending.signal;
+  readonly #housekeeping: Housekeeping;
+  readonly #timer: Timer;
+  readonly #unwatch: () => void;
+  #ticks = 0;
+
+  constructor(routing: Routing, replica: StepLog["replica"], state: CoordinatorState) {
+    setMaxListeners(0, this.signal);
+    this.routing = routing;
+    this.tables = state.tables;
+    this.writer = new StepWriter(routing, { replica, state, signal: this.signal, failed: () => this.close() });
+    this.hosts = new Hosts(this);
+    this.matcher = new Matcher(this);
+    this.shipper = new Shipper(this);
+    this.#housekeeping = new Housekeeping(this);
+    this.#timer = routing.clock.every(TICK_MS, () => this.#tick());
+    this.#unwatch = replica.watch(() => this.closeIfLost());
+    this.tables.ledger.observer = {
+      given: ({ host, seat }, given) => this.hosts.tell(host, ["given", seat, given]),
+      unseated: ({ host, seat }, why) => this.hosts.tell(host, ["end", seat, why]),
+      listEnded: (filter) => this.matcher.forgetIfUnused(filter),
+      parcelAdded: (serial) => this.shipper.add(serial),
+      due: (timeMs) => (this.#housekeeping.dueMs = Math.min(this.#housekeeping.dueMs, timeMs)),
+      dropped: routing.mqtt.dropped.count,
+    };
+  }
+
+  closeIfLost(): void {
+    if (!this.writer.isLed) this.close();
+  }
+
+  close(): void {
+    if (this.signal.aborted) return;
+    const why = new QuireError("NOT_READY", "the coordinator has changed; try again", { retryAfterMs: 20 });
+    this.tables.ledger.observer = undefined;
+    this.#timer.cancel();
+    this.#unwatch();
+    this.hosts.close(why);
+    this.matcher.close();
+    this.#ending.abort(why);
+  }
+
+  #tick(): void {
+    if (!this.writer.isLed) return this.close();
+    this.hosts.tick();
+    this.#housekeeping.tick(++this.#ticks);
+    if (this.#ticks % POSITIONS_TICKS === 0) this.matcher.writePositions();
+  }
+}

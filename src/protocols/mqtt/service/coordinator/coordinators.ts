@@ -1,0 +1,83 @@
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import { onAbort } from "../../../../base/on-abort.js";
+import { metadataNotRead } from "../../../../base/refusals.js";
+import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
+import { findState, type PartitionState } from "../../../../core/broker/partition/partition-state.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { CoordinatorState } from "../../state/sessions/coordinator-state.js";
+import type { Membership } from "../../state/sessions/steps.js";
+import { partitionAt } from "../feed/source-ranges.js";
+import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
+import type { Lines } from "../pipes/lines.js";
+import { SEATS_LINE } from "../seat-notes.js";
+import { Coordinator } from "./coordinator.js";
+import { HostRequests } from "./host-requests.js";
+import { TICK_MS } from "./leadership.js";
+
+/** The coordinators among the partitions that this broker leads. */
+export class Coordinators {
+  /** Returns the memberships whose sessions have ended or unsubscribed. */
+  readonly askEnded: LeaderCall<readonly Membership[], readonly Membership[]>;
+  readonly #routing: Routing;
+  readonly #led = new Map<ReplicaSetId, Coordinator>();
+  readonly #unwatch: () => void;
+
+  constructor(routing: Routing, lines: Lines, calls: LeaderCalls) {
+    this.#routing = routing;
+    // A new leader starts without a request, because backlogs, wills and expiry need no client.
+    this.#unwatch = routing.view.watch(() => this.#refresh());
+    lines.serve(SEATS_LINE, (id, host, line) => new HostRequests(this.at(id), String(host), line));
+    this.askEnded = calls.define("ended-members", (id, members) => this.#ended(id, members));
+  }
+
+  /** Lacks the partitions that have never had a session. */
+  get led(): ReadonlyMap<ReplicaSetId, Coordinator> {
+    return this.#led;
+  }
+
+  /** @throws QuireError as `ServedPartitions.serving` */
+  at(id: ReplicaSetId): Coordinator {
+    const { view, clock, mqttBroker } = this.#routing;
+    const at = partitionAt(this.#routing, id);
+    // An old view would have old mappings and rules.
+    if (at?.topic !== MQTT_TOPIC || !view.ready) throw metadataNotRead(view.self);
+    const { replica } = mqttBroker.partitions.serving(at);
+    this.#led.get(id)?.closeIfLost();
+    const known = this.#led.get(id);
+    if (known !== undefined) return known;
+    const coordinator = new Coordinator(this.#routing, replica, (replica.machine as PartitionState).stateOf(CoordinatorState));
+    this.#led.set(id, coordinator);
+    onAbort(coordinator.signal, () => {
+      this.#led.delete(id);
+      if (replica.serving) clock.after(TICK_MS, () => this.#refresh());
+    });
+    return coordinator;
+  }
+
+  close(): void {
+    this.#unwatch();
+    for (const coordinator of this.#led.values()) coordinator.close();
+  }
+
+  #refresh(): void {
+    const { view, mqttBroker } = this.#routing;
+    for (const { replicaSetId } of (view.ready && view.topic(MQTT_TOPIC)?.assignments) || []) {
+      const replica = mqttBroker.replicaOf(replicaSetId);
+      const isServed = replica?.serving && replica.failure === undefined && mqttBroker.partitions.runs(replica);
+      if (isServed && findState(replica, CoordinatorState) !== undefined) this.at(replicaSetId);
+    }
+  }
+
+  async #ended(id: ReplicaSetId, members: readonly Membership[]): Promise<readonly Membership[]> {
+    const { tables, writer } = this.at(id);
+    const hasEnded = ({ clientId, session: serial, filter }: Membership): boolean => {
+      const session = tables.sessions.byClientId.get(clientId);
+      return session?.serial !== serial || !session.shares?.has(filter);
+    };
+    // The sessions of a restored group may still be on their way.
+    if (tables.restores.state.staged !== undefined) return [];
+    // A replaced leader does not know newer sessions.
+    if (members.some(hasEnded)) await writer.commit({ kind: "confirm" });
+    return members.filter(hasEnded);
+  }
+}

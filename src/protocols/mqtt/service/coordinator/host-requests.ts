@@ -1,0 +1,162 @@
+import { QuireError } from "../../../../base/errors.js";
+import { abortable } from "../../../../base/waiting.js";
+import { toOutcome } from "../../../../server/routing/peer-outcome.js";
+import { isShared } from "../../model/names.js";
+import type { Cut, Refusal, SeatStep, StepOf } from "../../state/sessions/steps.js";
+import type { Connection, StoredSession } from "../../state/sessions/stored-session.js";
+import type { Line, LineEvents } from "../pipes/pipe.js";
+import { expected } from "../retrying.js";
+import type { Answers, CoordinatorNote, HostNote } from "../seat-notes.js";
+import { connectOvertaken, coordinatorFull, seatEnded } from "../session-refusals.js";
+import type { Hosts } from "./hosts.js";
+import type { Leadership } from "./leadership.js";
+import type { Matcher } from "./matcher.js";
+import type { Shipper } from "./shipper.js";
+
+export interface RequestParts extends Leadership {
+  readonly hosts: Hosts;
+  readonly matcher: Matcher;
+  readonly shipper: Shipper;
+}
+
+/** Connections that begin closer together replace each other in any order. */
+const OVERTAKEN_MS = 1_000;
+
+/** Serves the line of one host. An answer is read from the state when it is sent, so it fits between the other notes, and a repeated request gets it too. */
+export class HostRequests implements LineEvents {
+  readonly #parts: RequestParts;
+  readonly #host: string;
+  readonly #line: Line;
+  /** The seats whose first step is not written yet. A host that gives one up meanwhile must not get it afterwards. */
+  readonly #arriving = new Set<number>();
+
+  constructor(parts: RequestParts, host: string, line: Line) {
+    this.#parts = parts;
+    this.#host = host;
+    this.#line = line;
+    parts.hosts.add(host, line);
+  }
+
+  receive(value: unknown): void {
+    const [id, seat, request] = value as HostNote;
+    const { writer, tables, hosts } = this.#parts;
+    const step: SeatStep = Object.assign(request, { host: this.#host, seat });
+    const applied = (refusal: Refusal | undefined): void => this.#applied(id, step, refusal);
+    switch (step.kind) {
+      case "connect":
+        return this.#connect(id, step, applied);
+      case "join":
+        this.#arriving.add(seat);
+        return this.#subscribe(id, step, [step.filter]);
+      case "subscribe":
+        return this.#subscribe(
+          id,
+          { ...step, request: id },
+          step.filters.flatMap(([filter]) => (isShared(filter) ? [] : [filter])),
+        );
+      case "disconnect":
+      case "leave":
+        this.#arriving.delete(seat);
+        writer.write(step, applied);
+        return hosts.left(step);
+      case "acknowledge":
+        return writer.write(step, applied, { mayLinger: step.released.length === 0 && !tables.ledger.isCrowded && hasRoom(tables.sessions.seats.get(step)) });
+      default:
+        return writer.write(step, applied);
+    }
+  }
+
+  ended(): void {
+    this.#parts.hosts.remove(this.#host, this.#line);
+  }
+
+  get #isOpen(): boolean {
+    return this.#parts.hosts.has(this.#host, this.#line);
+  }
+
+  #connect(id: number, step: StepOf<"connect">, applied: (refusal: Refusal | undefined) => void): void {
+    const { writer, tables, hosts } = this.#parts;
+    const former = tables.sessions.byClientId.get(step.clientId);
+    if (former?.connection === undefined || !former.isOpenTo(step.user) || tables.sessions.seats.get(step) === former) return writer.write(step, applied);
+    if (isOvertaken(step, former, this.#parts.routing.time.now().earliestMs)) return this.#answer(id, connectOvertaken());
+    this.#arriving.add(step.seat);
+    hosts.takeOver(former.connection, () => {
+      if (this.#arriving.delete(step.seat) && this.#isOpen) writer.write(step, applied);
+    });
+  }
+
+  #subscribe(id: number, step: StepOf<"subscribe" | "join">, filters: readonly string[]): void {
+    const { writer, matcher, signal } = this.#parts;
+    const commit = (cut: Cut): Promise<void> =>
+      new Promise((resolve) => {
+        if (!this.#isOpen || (step.kind === "join" && !this.#arriving.delete(step.seat))) return resolve();
+        writer.write({ ...step, cut }, (refusal) => resolve(this.#applied(id, step, refusal)));
+      });
+    matcher.subscribe(filters, step.cut, (cut) => abortable(commit(cut), signal)).catch((thrown: unknown) => this.#answer(id, expected(thrown)));
+  }
+
+  #applied(id: number, step: SeatStep, refusal: Refusal | undefined): void {
+    const { tables, shipper, hosts } = this.#parts;
+    // A CONNECT may have arrived since the step was written.
+    if (step.kind === "disconnect") hosts.left(step);
+    if (step.kind === "release" && refusal !== "no seat") return this.#answer(id, refusal === undefined);
+    if (refusal !== undefined) return this.#answer(id, errorOf(refusal, step));
+    const answer = (): void => this.#answer(id, this.#answerTo(step));
+    // The will of the former connection precedes CONNACK. Otherwise a retained "offline" could replace the client's "online".
+    if (step.kind === "connect") shipper.after(tables.outbox.byClient.get(step.clientId), answer);
+    else if (step.kind === "receive") shipper.after([tables.sessions.seats.get(step)?.received?.get(step.packetId) ?? 0], answer);
+    else answer();
+  }
+
+  #answerTo(step: SeatStep): Answers[keyof Answers] | QuireError {
+    const { sessions, groups } = this.#parts.tables;
+    if (step.kind === "join") {
+      const member = groups.seats.get(step);
+      return member === undefined ? errorOf("no seat", step) : [...member.loans.values()];
+    }
+    if (step.kind !== "connect" && step.kind !== "subscribe" && step.kind !== "page" && step.kind !== "receive") return null;
+    const session = sessions.seats.get(step);
+    if (session === undefined) return errorOf("no seat", step);
+    if (step.kind === "connect") return connected(session);
+    if (step.kind === "page") return session.scans?.get(step.filter) ?? null;
+    if (step.kind === "receive")
+      return session.received?.has(step.packetId) ? null : new QuireError("CONFLICT", "the topic of a message has changed; send it again");
+    const [filters, granted] = [step.filters.map(([filter]) => filter), new Map(session.grants)];
+    return { refused: filters.filter((filter) => !granted.has(filter)), scans: filters.flatMap((filter) => session.scans?.get(filter) ?? []) };
+  }
+
+  #answer(id: number, answer: unknown): void {
+    this.#line.send(["answer", id, answer instanceof QuireError ? toOutcome(answer) : { answer }] satisfies CoordinatorNote);
+  }
+}
+
+/** A host that was cut off may pass on a CONNECT after its client has moved on. A connection that a wrong clock has dated in the future refuses none. */
+const isOvertaken = ({ arrivedMs }: StepOf<"connect">, { sinceMs }: StoredSession, nowMs: number): boolean =>
+  arrivedMs !== undefined && arrivedMs + OVERTAKEN_MS < sinceMs && sinceMs <= nowMs;
+
+const hasRoom = (session: StoredSession | undefined): boolean => 2 * (session?.flights?.size ?? 0) <= (session?.connection?.window ?? 0);
+
+function connected({ serial, connection, grants, flights, scans, received }: StoredSession): Answers["connect"] {
+  const { epoch, isPresent, repeatsThrough } = connection as Connection;
+  return {
+    session: serial,
+    epoch,
+    isPresent,
+    repeatsThrough,
+    grants,
+    flights: [...(flights?.values() ?? [])],
+    scans: [...(scans?.values() ?? [])],
+    receivedIds: [...(received?.keys() ?? [])],
+  };
+}
+
+function errorOf(refusal: Refusal, { kind }: SeatStep): QuireError {
+  if (refusal === "other user")
+    return new QuireError(
+      "PERMISSION_DENIED",
+      "the session of this client id belongs to another user; use another id, or let an administrator delete the session",
+    );
+  if (refusal !== "full") return seatEnded("taken over");
+  if (kind === "connect" || kind === "join") return coordinatorFull();
+  return new QuireError("THROTTLED", "too many messages of this session's coordinator wait for their topics or for acknowledgements; connect again");
+}

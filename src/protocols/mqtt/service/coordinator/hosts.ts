@@ -1,0 +1,102 @@
+import type { QuireError } from "../../../../base/errors.js";
+import { type NodeId, nodeId } from "../../../../base/ids.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
+import type { SeatId } from "../../state/sessions/steps.js";
+import type { Line } from "../pipes/pipe.js";
+import type { CoordinatorNote, Given } from "../seat-notes.js";
+import { type Leadership, TICK_MS } from "./leadership.js";
+
+interface Takeover {
+  readonly former: SeatId;
+  readonly proceed: () => void;
+  ticks: number;
+}
+
+export const brokerOfHost = (host: string): NodeId => nodeId(Number.parseInt(host, 10));
+
+/** The lines of a coordinator to the hosts of its seats. */
+export class Hosts {
+  readonly #leadership: Leadership;
+  readonly #lines = new Map<string, { readonly line: Line; isWelcomed: boolean }>();
+  /** The hosts that have seats and no line. */
+  #silentTicks = new Map<string, number>();
+  readonly #takeovers = new Set<Takeover>();
+
+  constructor(leadership: Leadership) {
+    this.#leadership = leadership;
+  }
+
+  /** A host has one line, so a late request on its former line cannot follow newer ones. */
+  add(host: string, line: Line): void {
+    const known = { line, isWelcomed: false };
+    this.#lines.get(host)?.line.close();
+    this.#lines.set(host, known);
+    this.#leadership.writer.write({ kind: "confirm" }, () => {
+      known.isWelcomed = true;
+      line.send(["welcome", this.#seatsOf(host)] satisfies CoordinatorNote);
+      for (const { former } of this.#takeovers) if (former.host === host) this.#askToLeave(former);
+    });
+  }
+
+  has(host: string, line: Line): boolean {
+    return this.#lines.get(host)?.line === line;
+  }
+
+  remove(host: string, line: Line): void {
+    if (this.has(host, line)) this.#lines.delete(host);
+  }
+
+  /** A host without a line learns the result from its next welcome. */
+  tell(host: string, note: CoordinatorNote): void {
+    const known = this.#lines.get(host);
+    if (known?.isWelcomed) known.line.send(note);
+  }
+
+  /** Lets the host of a connection store its last messages, acknowledgements and will. Calls `proceed` when it has, or seems to have failed. */
+  takeOver(former: SeatId, proceed: () => void): void {
+    if (this.#hasFailed(former.host)) return proceed();
+    this.#takeovers.add({ former, proceed, ticks: 0 });
+    this.#askToLeave(former);
+  }
+
+  /** Call it when the step that ends a connection is written, and when it is applied. */
+  left({ host, seat }: SeatId): void {
+    for (const takeover of this.#takeovers) if (takeover.former.seat === seat && takeover.former.host === host) this.#proceed(takeover);
+  }
+
+  tick(): void {
+    const { tables, writer } = this.#leadership;
+    const silent = [...tables.sessions.seats.hosts(), ...tables.groups.seats.hosts()].filter((host) => !this.#lines.has(host));
+    this.#silentTicks = new Map(silent.map((host) => [host, (this.#silentTicks.get(host) ?? 0) + 1]));
+    for (const [host, ticks] of this.#silentTicks) if (ticks % (mqttLimits.graceMs / TICK_MS) === 0) writer.write({ kind: "abandon", host });
+    for (const takeover of this.#takeovers) {
+      if (++takeover.ticks * TICK_MS > mqttLimits.takeoverMs || this.#hasFailed(takeover.former.host)) this.#proceed(takeover);
+    }
+  }
+
+  close(why: QuireError): void {
+    for (const { line } of this.#lines.values()) line.close(why);
+    this.#lines.clear();
+  }
+
+  /** A working host needs a moment to find a new coordinator. */
+  #hasFailed(host: string): boolean {
+    if (this.#lines.has(host)) return false;
+    return !this.#leadership.routing.view.isAlive(brokerOfHost(host)) || (this.#silentTicks.get(host) ?? 0) * TICK_MS > mqttLimits.takeoverMs;
+  }
+
+  #askToLeave({ host, seat }: SeatId): void {
+    this.tell(host, ["end", seat, "taken over"]);
+  }
+
+  #proceed(takeover: Takeover): void {
+    this.#takeovers.delete(takeover);
+    takeover.proceed();
+  }
+
+  #seatsOf(host: string): [number, Given][] {
+    const { sessions, groups } = this.#leadership.tables;
+    const ofSessions = sessions.seats.ofHost(host).map(([seat, { flights }]): [number, Given] => [seat, [...(flights?.values() ?? [])]]);
+    return ofSessions.concat(groups.seats.ofHost(host).map(([seat, { loans }]): [number, Given] => [seat, [...loans.values()]]));
+  }
+}

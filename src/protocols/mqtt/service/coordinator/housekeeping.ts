@@ -1,0 +1,96 @@
+import { groupBy } from "../../../../base/algorithms/group-by.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
+import type { Membership } from "../../state/sessions/steps.js";
+import { newestPartitionAt } from "../feed/source-ranges.js";
+import { expected } from "../retrying.js";
+import { coordinatorOf } from "../seat-notes.js";
+import { type Leadership, TICK_MS } from "./leadership.js";
+
+const EXPIRED_PER_STEP = 500;
+const EXPIRED_PER_TICK = 10_000;
+const MEMBERS_TICKS = 1_000 / TICK_MS;
+const MEMBERS_PER_ROUND = 200;
+const RETENTION_TICKS = 15_000 / TICK_MS;
+
+/** The steps of a coordinator that time causes. A failed one is repeated at a later tick. */
+export class Housekeeping {
+  /** No will and no session is due before this time. */
+  dueMs = 0;
+  readonly #leadership: Leadership;
+  readonly #running = new Set<string>();
+  #offlineMembers: Iterator<Membership> | undefined;
+
+  constructor(leadership: Leadership) {
+    this.#leadership = leadership;
+  }
+
+  tick(ticks: number): void {
+    const { routing, tables } = this.#leadership;
+    const { earliestMs } = routing.time.now();
+    if (this.dueMs <= earliestMs) this.#run("expire", () => this.#expire(earliestMs));
+    if (ticks % MEMBERS_TICKS === 0 && tables.groups.byFilter.size > 0) this.#run("members", () => this.#checkMembers());
+    if (ticks % RETENTION_TICKS === 0) this.#checkSources();
+  }
+
+  #run(name: string, job: () => Promise<unknown>): void {
+    if (this.#running.has(name)) return;
+    this.#running.add(name);
+    void job()
+      .catch(expected)
+      .then(() => this.#running.delete(name));
+  }
+
+  /** A scan is cheaper than the memory of a heap with all sessions. */
+  async #expire(nowMs: number): Promise<void> {
+    const { tables, writer } = this.#leadership;
+    const due: string[] = [];
+    this.dueMs = Number.POSITIVE_INFINITY;
+    for (const { dueMs, clientId } of tables.sessions.byClientId.values()) {
+      if (dueMs <= nowMs && due.length < EXPIRED_PER_TICK) due.push(clientId);
+      this.dueMs = Math.min(this.dueMs, dueMs);
+    }
+    while (due.length > 0) await writer.commit({ kind: "expire", clientIds: due.splice(0, EXPIRED_PER_STEP) });
+  }
+
+  /** A session can end without its host, so groups ask about their offline members. */
+  async #checkMembers(): Promise<void> {
+    const { routing, writer } = this.#leadership;
+    if (routing.view.topic(MQTT_TOPIC) === undefined) return;
+    const members: Membership[] = [];
+    for (this.#offlineMembers ??= this.#listOffline(); this.#offlineMembers !== undefined && members.length < MEMBERS_PER_ROUND; ) {
+      const next = this.#offlineMembers.next();
+      if (next.done) this.#offlineMembers = undefined;
+      else members.push(next.value);
+    }
+    const asked = Array.from(
+      groupBy(members, ({ clientId }) => coordinatorOf(routing.view, clientId)),
+      async ([coordinator, some]) => {
+        for (const member of await routing.mqtt.coordinators.askEnded(coordinator, some)) writer.write({ kind: "expel", ...member });
+      },
+    );
+    await Promise.all(asked.map((each) => each.catch(expected)));
+  }
+
+  *#listOffline(): Generator<Membership> {
+    for (const { filter, members } of this.#leadership.tables.groups.byFilter.values()) {
+      for (const { clientId, session, epoch, seat } of members.values()) if (seat === undefined) yield { filter, clientId, session, epoch };
+    }
+  }
+
+  #checkSources(): void {
+    const { positions, tracks } = this.#leadership.tables.backlogs;
+    const oldest = new Map(Array.from(positions.keys(), (source) => [source, Number.POSITIVE_INFINITY]));
+    for (const { source, offsets } of tracks) oldest.set(source, Math.min(oldest.get(source) ?? 0, offsets.offsetAt(offsets.first)));
+    for (const [source, offset] of oldest) this.#run(`trim ${source}`, () => this.#trim(source, offset));
+  }
+
+  /** Backlogs do not hold retention back, because offline devices must not fill the disks. */
+  async #trim(source: ReplicaSetId, oldestOffset: number): Promise<void> {
+    const { routing, writer } = this.#leadership;
+    if ((await newestPartitionAt(routing, source)) === undefined) return writer.write({ kind: "trim", source });
+    if (oldestOffset === Number.POSITIVE_INFINITY) return;
+    const { logStartOffset } = await routing.mqtt.ranges.of(source);
+    if (logStartOffset > oldestOffset) writer.write({ kind: "trim", source, before: logStartOffset });
+  }
+}

@@ -1,0 +1,15 @@
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { Tables } from "../../state/sessions/tables.js";
+import type { StepWriter } from "./step-writer.js";
+
+/** What the parts of a coordinator share. They only read the tables, and change them through the writer. */
+export interface Leadership {
+  readonly routing: Routing;
+  readonly tables: Tables;
+  readonly writer: StepWriter;
+  /** Aborted when the coordinator ends. */
+  readonly signal: AbortSignal;
+}
+
+/** The period of a coordinator's timer. Its parts count ticks and not time, so that a stall of this broker condemns no host. */
+export const TICK_MS = 250;

@@ -1,0 +1,124 @@
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import { KIB } from "../../../../base/limits.js";
+import { FilterTree } from "../../model/filter-tree.js";
+import type { StoredMessage } from "../../model/message.js";
+import { isShared, withoutShare } from "../../model/names.js";
+import type { Cut, Matches } from "../../state/sessions/steps.js";
+import { type FeedReceiver, MessageFeed } from "../feed/message-feed.js";
+import type { Leadership } from "./leadership.js";
+
+const PART_CHARS = 128 * KIB;
+const NUMBER_CHARS = 12;
+
+/** Matches the feed against the filters of a coordinator. Its steps have the order of the feed, so a subscription begins exactly at its place in the log. */
+export class Matcher implements FeedReceiver {
+  readonly #leadership: Leadership;
+  readonly #plain = new FilterTree<string>();
+  readonly #shared = new FilterTree<Set<string>>();
+  /** The filters of steps that are not applied yet, with their numbers of steps. */
+  readonly #pending = new Map<string, number>();
+  /** The sources whose positions have advanced since their last step. */
+  readonly #unwritten = new Set<ReplicaSetId>();
+  /** The matches of the present turn. */
+  #found = new Map<string, number[]>();
+  #feed: MessageFeed | undefined;
+
+  constructor(leadership: Leadership) {
+    this.#leadership = leadership;
+    const { lists, positions } = leadership.tables.backlogs;
+    for (const filter of lists.keys()) this.#add(filter);
+    if (lists.size > 0) this.#feed = new MessageFeed(leadership.routing, this, positions, leadership.tables.restores.state.done?.firstOffsets);
+  }
+
+  /** Waits until the feed has reached a cut. `commit` must then write its step at once, and resolve when it is applied. @throws QuireError */
+  async subscribe(filters: readonly string[], cut: Cut, commit: (begin: Cut) => Promise<unknown>): Promise<void> {
+    if (filters.length === 0) return void (await commit([]));
+    for (const filter of filters) {
+      this.#pending.set(filter, (this.#pending.get(filter) ?? 0) + 1);
+      this.#add(filter);
+    }
+    try {
+      const feed = this.#feed ?? this.#startFeed();
+      await feed.reach(cut);
+      // A successor must not match the earlier records for the new subscription.
+      this.writePositions();
+      await commit(feed.at(cut));
+    } finally {
+      for (const filter of filters) {
+        const steps = (this.#pending.get(filter) ?? 0) - 1;
+        if (steps > 0) this.#pending.set(filter, steps);
+        else this.#pending.delete(filter);
+        this.forgetIfUnused(filter);
+      }
+    }
+  }
+
+  forgetIfUnused(filter: string): void {
+    if (this.#pending.has(filter) || this.#leadership.tables.backlogs.lists.has(filter)) return;
+    const groups = isShared(filter) ? this.#shared.get(withoutShare(filter)) : undefined;
+    if (groups === undefined) this.#plain.delete(filter);
+    else if (groups.delete(filter) && groups.size === 0) this.#shared.delete(withoutShare(filter));
+    if (this.#plain.isEmpty && this.#shared.isEmpty) this.close();
+  }
+
+  /** Stores the positions that have advanced without matches. */
+  writePositions(): void {
+    for (const source of this.#unwritten) {
+      this.#leadership.writer.write({ kind: "match", source, part: 0, matches: [], next: this.#feed?.positions.get(source) as number });
+    }
+    this.#unwritten.clear();
+  }
+
+  /** Hosts deliver QoS 0 from their own feeds, except to shared groups. */
+  visit(_source: ReplicaSetId, { name, qos, offset }: StoredMessage): number {
+    const filters = qos === 0 ? [] : this.#plain.match(name);
+    if (!this.#shared.isEmpty) {
+      const { byFilter } = this.#leadership.tables.groups;
+      for (const groups of this.#shared.match(name)) {
+        for (const filter of groups) if (qos > 0 || byFilter.get(filter)?.isOnline || this.#pending.has(filter)) filters.push(filter);
+      }
+    }
+    for (const filter of filters) {
+      const runs = this.#found.get(filter);
+      if (runs === undefined) this.#found.set(filter, [offset, 1]);
+      else if ((runs.at(-2) as number) + (runs.at(-1) as number) === offset) runs.push((runs.pop() as number) + 1);
+      else runs.push(offset, 1);
+    }
+    return filters.length;
+  }
+
+  advanced(source: ReplicaSetId, next: number): Promise<void> | undefined {
+    if (this.#found.size === 0) return void this.#unwritten.add(source);
+    const { writer } = this.#leadership;
+    let [matches, chars, part]: [Matches[], number, number] = [[], 0, 0];
+    for (const [filter, runs] of this.#found) {
+      matches.push([filter, runs]);
+      chars += filter.length + runs.length * NUMBER_CHARS;
+      if (chars < PART_CHARS) continue;
+      writer.write({ kind: "match", source, part: part++, matches });
+      [matches, chars] = [[], 0];
+    }
+    writer.write({ kind: "match", source, part, matches, next });
+    this.#found = new Map();
+    this.#unwritten.delete(source);
+    return writer.isBusy ? writer.commit({ kind: "confirm" }).then(() => {}) : undefined;
+  }
+
+  close(): void {
+    this.#feed?.close();
+    this.#feed = undefined;
+    this.#unwritten.clear();
+  }
+
+  /** The stored positions date from earlier subscriptions, and are replaced. */
+  #startFeed(): MessageFeed {
+    this.#feed = new MessageFeed(this.#leadership.routing, this);
+    for (const source of this.#feed.positions.keys()) this.#unwritten.add(source);
+    return this.#feed;
+  }
+
+  #add(filter: string): void {
+    if (isShared(filter)) this.#shared.set(withoutShare(filter), (this.#shared.get(withoutShare(filter)) ?? new Set<string>()).add(filter));
+    else this.#plain.set(filter, filter);
+  }
+}

@@ -1,0 +1,111 @@
+import { Fifo } from "../../../../base/algorithms/fifo.js";
+import { KIB, MIB } from "../../../../base/limits.js";
+import type { Timer } from "../../../../base/ports.js";
+import { EntryKind } from "../../../../base/records/entry-kind.js";
+import { abortable } from "../../../../base/waiting.js";
+import type { ServedPartition } from "../../../../core/broker/partition/served-partitions.js";
+import { encodeSteps } from "../../../../core/broker/transactions/steps-codec.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { CoordinatorState } from "../../state/sessions/coordinator-state.js";
+import type { Refusal, Step } from "../../state/sessions/steps.js";
+
+/** The approximate maximum size of an entry. */
+const ENTRY_CHARS = 256 * KIB;
+const BUSY_CHARS = 2 * MIB;
+/** A step that holds nothing up waits this long for others, because a round of replication costs more than many steps. */
+const LINGER_MS = 50;
+
+type Applied = (refusal: Refusal | undefined) => void;
+
+export interface StepLog {
+  readonly replica: ServedPartition["replica"];
+  readonly state: CoordinatorState;
+  /** Ends the writer. Steps without an outcome get none. */
+  readonly signal: AbortSignal;
+  /** Must abort the signal. */
+  failed(): void;
+}
+
+/**
+ * Writes the steps of one term. Unlike `CombiningWriter`, it has one entry in flight and stops at the first failure, so the log gets a prefix of its steps. A
+ * gap would lose matches, or reorder the messages of a client.
+ */
+export class StepWriter {
+  readonly #routing: Routing;
+  readonly #log: StepLog;
+  readonly #term: number;
+  readonly #waiting = new Fifo<{ readonly json: string; readonly applied: Applied | undefined }>();
+  #chars = 0;
+  #isUrgent = false;
+  #isWriting = false;
+  #isSealed = false;
+  #lingering: Timer | undefined;
+
+  constructor(routing: Routing, log: StepLog) {
+    this.#routing = routing;
+    this.#log = log;
+    this.#term = log.replica.term;
+  }
+
+  get isLed(): boolean {
+    return this.#log.replica.serving && this.#log.replica.term === this.#term;
+  }
+
+  get isBusy(): boolean {
+    return this.#chars > BUSY_CHARS;
+  }
+
+  /** `applied` is called after the whole entry of the step, and before the next entry. */
+  write(step: Step, applied?: Applied, { mayLinger = false } = {}): void {
+    if (this.#log.signal.aborted || this.#isSealed) return;
+    const json = JSON.stringify(step);
+    this.#waiting.push({ json, applied });
+    this.#chars += json.length;
+    if (mayLinger) this.#lingering ??= this.#routing.clock.after(LINGER_MS, () => this.#hurry());
+    else this.#hurry();
+  }
+
+  /** @throws QuireError the reason of the signal; the step may be committed then */
+  commit(step: Step): Promise<Refusal | undefined> {
+    return abortable(new Promise((resolve) => this.write(step, resolve)), this.#log.signal);
+  }
+
+  /** Like `commit`, and then ends the writer. No step that was decided without this one follows it. */
+  commitLast(step: Step): Promise<Refusal | undefined> {
+    const outcome = this.commit(step);
+    this.#isSealed = true;
+    return outcome.finally(this.#log.failed);
+  }
+
+  #hurry(): void {
+    this.#isUrgent = true;
+    if (this.#isWriting) return;
+    this.#isWriting = true;
+    this.#routing.clock.soon(() => this.#propose());
+  }
+
+  #propose(): void {
+    const { replica, state, signal, failed } = this.#log;
+    this.#lingering?.cancel();
+    this.#lingering = undefined;
+    if (signal.aborted) return;
+    if (!this.isLed) return failed();
+    const { earliestMs, latestMs } = this.#routing.time.now();
+    const steps = [JSON.stringify({ kind: "time", earliestMs, latestMs } satisfies Step)];
+    const callbacks: (Applied | undefined)[] = [undefined];
+    const rest = this.#chars - ENTRY_CHARS;
+    for (let next = this.#waiting.shift(); next !== undefined; next = this.#chars > rest ? this.#waiting.shift() : undefined) {
+      steps.push(next.json);
+      callbacks.push(next.applied);
+      this.#chars -= next.json.length;
+    }
+    this.#isUrgent = this.#waiting.size > 0;
+    replica.propose({ kind: EntryKind.mqttSteps, body: encodeSteps(steps) }, (outcome) => {
+      if (signal.aborted) return;
+      if (outcome instanceof Error || !this.isLed) return failed();
+      for (const [at, applied] of callbacks.entries()) applied?.(state.results[at]);
+      this.#isWriting = false;
+      if (this.#isUrgent) this.#hurry();
+    });
+  }
+}

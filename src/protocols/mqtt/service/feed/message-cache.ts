@@ -1,0 +1,160 @@
+import { Fifo } from "../../../../base/algorithms/fifo.js";
+import { InFlightMap } from "../../../../base/algorithms/in-flight-map.js";
+import { Slots } from "../../../../base/algorithms/slots.js";
+import { countdown, ownCall } from "../../../../base/call-context.js";
+import { QuireError } from "../../../../base/errors.js";
+import { type ReplicaSetId, offset as toOffset } from "../../../../base/ids.js";
+import { KIB } from "../../../../base/limits.js";
+import { Compression, type RecordBatchHeader } from "../../../../base/records/record-batch.js";
+import { servedBytesMaxOf } from "../../../../base/topics/size-limits.js";
+import { decodeExpiries } from "../../../../core/broker/formats/job-expiries.js";
+import { type FetchedBatch, fetch } from "../../../../server/routing/fetch.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
+import type { StoredMessage } from "../../model/message.js";
+import { messageOfRecord } from "../../model/message-record.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
+import type { Place } from "../../state/sessions/steps.js";
+import { expected, retrying } from "../retrying.js";
+import { newestPartitionAt, partitionAt } from "./source-ranges.js";
+
+export interface DecodedBatch {
+  readonly source: ReplicaSetId;
+  readonly baseOffset: number;
+  readonly recordCount: number;
+  readonly bytes: number;
+  /** By position. Undefined for a record that is no message. */
+  readonly messages: readonly (StoredMessage | undefined)[];
+  /** The messages whose names the mappings admit, once a feed has checked them. */
+  admitted?: readonly StoredMessage[];
+}
+
+/** The approximate memory of a decoded message without its bytes, and that of a user property. */
+const MESSAGE_BYTES = 400;
+const PROPERTY_BYTES = 100;
+/** Decoding pauses after this much memory, because a compressed batch can take longer than an election timeout. */
+const BYTES_PER_TURN = 2_000 * KIB;
+const READ_BYTES = 16 * KIB;
+/** Each may hold a whole batch. */
+const READS_MAX = 64;
+/** The reads of a source without a leader must leave room for the others. */
+const READS_PER_SOURCE = 8;
+const READ_MS_MAX = 3_000;
+
+/** Decodes each batch once for all subscribers and coordinators of a broker, and reads the records of backlogs. */
+export class MessageCache {
+  readonly #routing: Routing;
+  readonly #byOffset = new Map<ReplicaSetId, InFlightMap<number, DecodedBatch>>();
+  readonly #batches = new Fifo<DecodedBatch>();
+  readonly #decoding = new InFlightMap<string, Promise<DecodedBatch>>();
+  readonly #loading = new InFlightMap<string, Promise<StoredMessage | undefined>>();
+  readonly #reads = new Slots(READS_MAX);
+  readonly #readsOfSource = new Map<ReplicaSetId, Slots>();
+  #bytes = 0;
+
+  constructor(routing: Routing) {
+    this.#routing = routing;
+  }
+
+  find({ source, offset }: Place): StoredMessage | undefined {
+    const batch = this.#byOffset.get(source)?.get(offset);
+    return batch?.messages[offset - batch.baseOffset];
+  }
+
+  /** Waits as long as the source has no leader. Returns undefined if the record is gone. @throws QuireError when the broker stops */
+  load(place: Place): Promise<StoredMessage | undefined> {
+    const ofSource = this.#readsOfSource.get(place.source) ?? new Slots(READS_PER_SOURCE);
+    this.#readsOfSource.set(place.source, ofSource);
+    const read = async (): Promise<StoredMessage | undefined> => {
+      await ofSource.acquire();
+      await this.#reads.acquire();
+      try {
+        return this.find(place) ?? (await this.#read(place));
+      } finally {
+        this.#reads.release();
+        ofSource.release();
+      }
+    };
+    return shared(this.#loading, `${place.source}/${place.offset}`, () => retrying(this.#routing, this.#routing.mqtt.stopped, read));
+  }
+
+  /** @throws QuireError UNSUPPORTED if this process lacks the compression */
+  decode(source: ReplicaSetId, batch: FetchedBatch): DecodedBatch | Promise<DecodedBatch> {
+    const { baseOffset, recordCount } = batch;
+    const known = this.#byOffset.get(source)?.get(baseOffset);
+    if (known?.baseOffset === baseOffset && known.recordCount === recordCount) return known;
+    return shared(this.#decoding, `${source}/${baseOffset}/${recordCount}`, () => this.#decode(source, batch));
+  }
+
+  async #read({ source, offset }: Place): Promise<StoredMessage | undefined> {
+    const routing = this.#routing;
+    const at = await newestPartitionAt(routing, source);
+    if (at === undefined) return void this.#readsOfSource.delete(source);
+    // A feed has seen the record committed, but a new leader may not know the outcome of its transaction yet.
+    const request = { ...at, offset: toOffset(offset), bytesMax: READ_BYTES, bytesMin: 0, waitMsMax: 0, kafkaCompressions: 0, uncommitted: true };
+    const read = await fetch(routing, request, ownCall(countdown(routing.clock, READ_MS_MAX))).catch((thrown: unknown) => {
+      if (expected(thrown).reason !== "OFFSET_OUT_OF_RANGE") throw thrown;
+    });
+    if (read === undefined || partitionAt(routing, source) === undefined) return undefined;
+    if (read.nextOffset <= offset) throw new QuireError("NOT_READY", `the leader of ${at.topic}/${at.partition} does not serve offset ${offset} yet`);
+    let found: StoredMessage | undefined;
+    for (const batch of read.batches) found = (await this.decode(source, batch)).messages[offset - batch.baseOffset] ?? found;
+    return found;
+  }
+
+  async #decode(source: ReplicaSetId, batch: FetchedBatch): Promise<DecodedBatch> {
+    const { clock, view, mqttBroker } = this.#routing;
+    const { baseOffset, recordCount, baseTimestampMs, body } = batch;
+    const recordBytesMax = servedBytesMaxOf(view.partitionOf(source)?.topic.settings);
+    const messages: (StoredMessage | undefined)[] = [];
+    const expiries = mqttBroker.strictMessages ? decodeExpiries(batch.expiries) : undefined;
+    let [bytes, pausedAt] = [recordCount * MESSAGE_BYTES, 0];
+    try {
+      // A slice would keep the whole read in memory.
+      const plain =
+        batch.compression === Compression.none
+          ? Buffer.from(body)
+          : await mqttBroker.records.uncompress({ baseOffset, batch: batch as RecordBatchHeader, body });
+      bytes += plain.length;
+      for (let cursor = new RecordsCursor(plain), work = 0; messages.length < recordCount && cursor.nextWithin(recordBytesMax); ) {
+        const record = { key: cursor.key, value: cursor.value, headers: cursor.headers(), timestampMs: baseTimestampMs + cursor.timestampDeltaMs };
+        const message = messageOfRecord(record, baseOffset + messages.length, expiries?.get(messages.length));
+        const propertyBytes = (message?.properties.user?.length ?? 0) * PROPERTY_BYTES;
+        messages.push(message);
+        bytes += propertyBytes;
+        work += MESSAGE_BYTES + propertyBytes + cursor.bytes;
+        if (work - pausedAt < BYTES_PER_TURN) continue;
+        pausedAt = work;
+        await new Promise<void>((resolve) => clock.soon(resolve));
+      }
+    } catch (thrown) {
+      // Nobody has checked a compressed batch yet. Its damage must not stop the messages behind it.
+      if (expected(thrown).reason !== "CORRUPT_BATCH") throw thrown;
+    }
+    return this.#keep({ source, baseOffset, recordCount, bytes, messages });
+  }
+
+  /** The newest batch stays even if it exceeds the size of the cache. */
+  #keep(batch: DecodedBatch): DecodedBatch {
+    while (this.#batches.size > 0 && this.#bytes + batch.bytes > mqttLimits.cacheBytes) this.#forget(this.#batches.shift() as DecodedBatch);
+    const byOffset = this.#byOffset.get(batch.source) ?? new InFlightMap();
+    this.#byOffset.set(batch.source, byOffset);
+    for (let at = 0; at < batch.recordCount; at++) byOffset.set(batch.baseOffset + at, batch);
+    this.#batches.push(batch);
+    this.#bytes += batch.bytes;
+    return batch;
+  }
+
+  #forget({ source, baseOffset, recordCount, bytes }: DecodedBatch): void {
+    const byOffset = this.#byOffset.get(source);
+    for (let at = 0; at < recordCount; at++) byOffset?.delete(baseOffset + at);
+    if (byOffset?.size === 0) this.#byOffset.delete(source);
+    this.#bytes -= bytes;
+  }
+}
+
+function shared<T>(running: InFlightMap<string, Promise<T>>, key: string, begin: () => Promise<T>): Promise<T> {
+  const work = running.get(key) ?? begin().finally(() => running.delete(key));
+  running.set(key, work);
+  return work;
+}

@@ -1,0 +1,173 @@
+import { QuireError } from "../../../../base/errors.js";
+import { offset, type ReplicaSetId } from "../../../../base/ids.js";
+import { KIB } from "../../../../base/limits.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { FollowedBatches } from "../../../../server/routing/streams/follow/feed-reader.js";
+import { follow } from "../../../../server/routing/streams/follow.js";
+import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
+import type { StoredMessage } from "../../model/message.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
+import type { Cut } from "../../state/sessions/steps.js";
+import type { Source } from "../mappings-port.js";
+import { expected, retrying } from "../retrying.js";
+import type { DecodedBatch } from "./message-cache.js";
+
+export interface FeedReceiver {
+  /** Returns the number of matches, by which the feed limits its work in one turn of the event loop. */
+  visit(source: ReplicaSetId, message: StoredMessage): number;
+  /** Follows the visits of a turn. The source waits for a returned promise. */
+  advanced?(source: ReplicaSetId, position: number): Promise<void> | undefined;
+}
+
+/** The position of a source that begins at its end, until its leader has named that offset. */
+export const AT_END = -1;
+const PORTION_BYTES = 256 * KIB;
+const WORK_PER_TURN = 50_000;
+const WORK_PER_MESSAGE = 10;
+const CLOSED = new QuireError("CANCELLED", "the feed is closed");
+
+/** Reads the messages of all sources, in the order of each. Between two turns of the event loop, exactly those before `positions` have been visited. */
+export class MessageFeed {
+  readonly positions: Map<ReplicaSetId, number>;
+  readonly #routing: Routing;
+  readonly #receiver: FeedReceiver;
+  readonly #reading = new Map<ReplicaSetId, AbortController>();
+  readonly #waiters = new Map<(error?: QuireError) => void, Cut>();
+  /** The first offsets that do not apply, because a restored position precedes them. */
+  readonly #waived: ReadonlyMap<ReplicaSetId, number>;
+  readonly #unwatch: () => void;
+  #sources: readonly Source[] = [];
+
+  /** Without `positions`, the present sources begin at their ends. Any other source is new, and begins at its first offset. */
+  constructor(routing: Routing, receiver: FeedReceiver, positions?: ReadonlyMap<ReplicaSetId, number>, waived: Cut = []) {
+    this.#routing = routing;
+    this.#receiver = receiver;
+    this.#waived = new Map(waived);
+    this.positions = new Map(positions ?? routing.mqtt.mappings.sources().map(({ id }) => [id, AT_END]));
+    this.#unwatch = routing.view.watch(() => this.#followSources());
+    this.#followSources();
+  }
+
+  /** Resolves when no position is before the cut. @throws QuireError DEADLINE, CANCELLED */
+  reach(cut: Cut): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.#hasReached(cut)) return resolve();
+      const done = (error?: QuireError): void => {
+        timer.cancel();
+        this.#waiters.delete(done);
+        if (error === undefined) resolve();
+        else reject(error);
+      };
+      const { requestMs } = mqttLimits;
+      const timer = this.#routing.clock.after(requestMs, () =>
+        done(new QuireError("DEADLINE", `the newest messages were not read within ${requestMs} ms; try again`)),
+      );
+      this.#waiters.set(done, cut);
+    });
+  }
+
+  /** Returns the present positions in the sources of a cut. */
+  at(cut: Cut): Cut {
+    return cut.map(([source, earliest]) => [source, this.positions.get(source) ?? earliest]);
+  }
+
+  close(): void {
+    this.#unwatch();
+    for (const reading of this.#reading.values()) reading.abort(CLOSED);
+    for (const done of this.#waiters.keys()) done(CLOSED);
+  }
+
+  #hasReached(cut: Cut): boolean {
+    return cut.every(([source, wanted]) => (this.positions.get(source) ?? AT_END) >= wanted);
+  }
+
+  #followSources(): void {
+    const sources = this.#routing.mqtt.mappings.sources();
+    if (sources === this.#sources) return;
+    this.#sources = sources;
+    const ids = new Set(sources.map(({ id }) => id));
+    for (const [id, reading] of this.#reading) if (!ids.has(id) && this.#reading.delete(id)) reading.abort(CLOSED);
+    for (const source of sources) {
+      if (this.#reading.has(source.id)) continue;
+      const reading = new AbortController();
+      this.#reading.set(source.id, reading);
+      retrying(this.#routing, reading.signal, () => this.#read(source, reading.signal)).catch(expected);
+    }
+  }
+
+  async #read(source: Source, signal: AbortSignal): Promise<never> {
+    const { id, topic, topicId, partition, firstOffset } = source;
+    const { ranges, dropped } = this.#routing.mqtt;
+    const { logStartOffset, readableOffset, highWatermark } = await ranges.of(id);
+    signal.throwIfAborted();
+    const known = this.positions.get(id) ?? firstOffset;
+    // Only the recovery from a lost quorum can leave these offsets beyond the end.
+    const lowest = firstOffset > highWatermark || this.#waived.get(id) === firstOffset ? 0 : firstOffset;
+    const from = known === AT_END ? readableOffset : Math.min(Math.max(known, lowest), highWatermark);
+    dropped.count("retention", Math.max(0, logStartOffset - from), { topic, partition, before: logStartOffset, isUnmatched: true });
+    const start = offset(Math.max(from, logStartOffset));
+    await this.#advance(id, start);
+    const reader = follow(this.#routing, { topic, topicId, partition }, { kind: "offset", offset: start }, ownSessionCall(signal));
+    try {
+      for (;;) await this.#visitAll(source, await reader.next(PORTION_BYTES), signal);
+    } catch (thrown) {
+      if (!signal.aborted) await this.#skipUnreadable(source, expected(thrown));
+      throw thrown;
+    } finally {
+      reader.close();
+    }
+  }
+
+  /** Nobody checks a compressed Kafka batch when it is written. Its damage must not stop the messages behind it. */
+  #skipUnreadable({ id, topic, partition }: Source, { reason, details, message }: QuireError): Promise<void> | undefined {
+    const [first, next] = [Number(details["offset"]), Number(details["nextOffset"])];
+    if ((reason !== "CORRUPT_BATCH" && reason !== "RECORD_TOO_LARGE") || Number.isNaN(next)) return undefined;
+    this.#routing.mqtt.dropped.count("foreign_record", next - first, { topic, partition, why: message });
+    return this.#advance(id, next);
+  }
+
+  async #visitAll(source: Source, { batches, fromOffset, nextOffset }: FollowedBatches, signal: AbortSignal): Promise<void> {
+    const { clock, mqtt } = this.#routing;
+    let [work, isCaughtUp] = [0, false];
+    for (const fetched of batches) {
+      const decoding = mqtt.cache.decode(source.id, fetched);
+      const batch = decoding instanceof Promise ? await decoding : decoding;
+      if (batch.admitted === undefined && !this.#admit(source, batch, isCaughtUp)) {
+        // The publisher's broker may know newer mappings.
+        await mqtt.mappings.catchUp();
+        isCaughtUp = true;
+        this.#admit(source, batch, true);
+      }
+      signal.throwIfAborted();
+      for (const message of batch.admitted ?? []) {
+        if (message.offset < fromOffset) continue;
+        work += WORK_PER_MESSAGE + this.#receiver.visit(source.id, message);
+        if (work < WORK_PER_TURN) continue;
+        work = 0;
+        await (this.#advance(source.id, message.offset + 1) ?? new Promise<void>((resolve) => clock.soon(resolve)));
+        signal.throwIfAborted();
+      }
+      const paused = this.#advance(source.id, batch.baseOffset + batch.recordCount);
+      if (paused !== undefined) await paused;
+    }
+    signal.throwIfAborted();
+    if (this.positions.get(source.id) !== nextOffset) await this.#advance(source.id, nextOffset);
+  }
+
+  /** Returns false, and decides nothing, if a name is foreign although the mappings may be out of date. */
+  #admit({ topic, partition }: Source, batch: DecodedBatch, isCaughtUp: boolean): boolean {
+    const { mappings, dropped } = this.#routing.mqtt;
+    const named = batch.messages.filter((message) => message !== undefined);
+    const admitted = named.filter(({ name, timestampMs }) => mappings.admits(topic, name, timestampMs));
+    if (admitted.length < named.length && !isCaughtUp) return false;
+    if (batch.admitted === undefined) dropped.count("foreign_record", batch.recordCount - admitted.length, { topic, partition, offset: batch.baseOffset });
+    batch.admitted = admitted;
+    return true;
+  }
+
+  #advance(source: ReplicaSetId, position: number): Promise<void> | undefined {
+    this.positions.set(source, position);
+    for (const [done, cut] of this.#waiters) if (this.#hasReached(cut)) done();
+    return this.#receiver.advanced?.(source, position);
+  }
+}

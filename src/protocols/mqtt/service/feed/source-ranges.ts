@@ -1,0 +1,57 @@
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import { metadataNotRead } from "../../../../base/refusals.js";
+import type { OffsetRange } from "../../../../core/broker/data-plane-port.js";
+import type { TopicPartition } from "../../../../core/cluster/view.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { Cut } from "../../state/sessions/steps.js";
+import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
+
+export function partitionAt({ view }: Routing, id: ReplicaSetId): TopicPartition | undefined {
+  const found = view.partitionOf(id);
+  return found && { topic: found.topic.name, partition: found.partition.partition };
+}
+
+/** Returns undefined only if the partition is deleted. This broker's view may lack a new one. @throws QuireError */
+export async function newestPartitionAt(routing: Routing, id: ReplicaSetId): Promise<TopicPartition | undefined> {
+  if (partitionAt(routing, id) === undefined) await routing.mqtt.mappings.catchUp();
+  return partitionAt(routing, id);
+}
+
+/** Asks the leaders of sources for their offsets. An answer includes every message that was acknowledged before the question. */
+export class SourceRanges {
+  readonly #routing: Routing;
+  readonly #ask: LeaderCall<null, OffsetRange>;
+  /** Questions that arrive during a request share the next one. */
+  readonly #requests = new Map<ReplicaSetId, { readonly running: Promise<OffsetRange>; next?: Promise<OffsetRange> }>();
+
+  constructor(routing: Routing, calls: LeaderCalls) {
+    this.#routing = routing;
+    this.#ask = calls.define("range", async (id) => {
+      const at = partitionAt(routing, id);
+      if (at === undefined) throw metadataNotRead(routing.view.self);
+      return await routing.dataPlane.confirmedRange(at);
+    });
+  }
+
+  /** @throws QuireError */
+  of(source: ReplicaSetId): Promise<OffsetRange> {
+    const request = this.#requests.get(source);
+    if (request === undefined) return this.#begin(source);
+    const begin = (): Promise<OffsetRange> => this.#requests.get(source)?.running ?? this.#begin(source);
+    request.next ??= request.running.then(begin, begin);
+    return request.next;
+  }
+
+  /** Returns the earliest offsets at which subscriptions with these filters may begin. An open transaction holds the cut back, and not the SUBACK. */
+  cutFor(filters: readonly string[]): Promise<Cut> {
+    const { mappings } = this.#routing.mqtt;
+    const sources = new Set(filters.flatMap((filter) => mappings.sourcesOf(filter).map(({ id }) => id)));
+    return Promise.all(Array.from(sources, async (id) => [id, (await this.of(id)).readableOffset] as const));
+  }
+
+  #begin(source: ReplicaSetId): Promise<OffsetRange> {
+    const running = this.#ask(source, null).finally(() => this.#requests.delete(source));
+    this.#requests.set(source, { running });
+    return running;
+  }
+}

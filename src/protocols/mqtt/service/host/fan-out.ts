@@ -1,0 +1,91 @@
+import { sumOf } from "../../../../base/algorithms/sum-of.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import type { Timer } from "../../../../base/ports.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { FilterTree } from "../../model/filter-tree.js";
+import type { StoredMessage } from "../../model/message.js";
+import type { Grant } from "../../model/subscription.js";
+import type { Cut } from "../../state/sessions/steps.js";
+import { type FeedReceiver, MessageFeed } from "../feed/message-feed.js";
+
+export interface LiveSubscriber {
+  /** Called once for each message, with the grants of all matching subscriptions. */
+  offer(source: ReplicaSetId, message: StoredMessage, grants: readonly Grant[]): void;
+}
+
+type Subscribers = Map<LiveSubscriber, readonly Grant[]>;
+
+/** Matches each message once against the subscriptions of all connections of this broker. Without subscriptions, it reads nothing. */
+export class FanOut implements FeedReceiver {
+  readonly #routing: Routing;
+  readonly #tree = new FilterTree<Subscribers>();
+  #feed: MessageFeed | undefined;
+  #cutting = 0;
+
+  constructor(routing: Routing) {
+    this.#routing = routing;
+  }
+
+  /**
+   * Calls `begin` when the feed has passed every acknowledged message of these filters. Subscriptions that it adds begin at the cut.
+   *
+   * @param waitMsMax the time after which they begin without one
+   * @throws QuireError
+   */
+  async atCut(filters: readonly string[], waitMsMax: number | undefined, begin: (cut: Cut) => void): Promise<void> {
+    if (filters.length === 0) return begin([]);
+    this.#routing.mqtt.stopped.throwIfAborted();
+    this.#feed ??= new MessageFeed(this.#routing, this);
+    const feed = this.#feed;
+    this.#cutting += 1;
+    let timer: Timer | undefined;
+    try {
+      const late = new Promise<Cut>((resolve) => (timer = waitMsMax === undefined ? undefined : this.#routing.clock.after(waitMsMax, () => resolve([]))));
+      begin(feed.at(await Promise.race([this.#reachEnds(feed, filters), late])));
+    } finally {
+      timer?.cancel();
+      this.#cutting -= 1;
+      this.#closeIfUnused();
+    }
+  }
+
+  add(filter: string, subscriber: LiveSubscriber, grant: Grant): void {
+    this.#tree.set(filter, (this.#tree.get(filter) ?? new Map()).set(subscriber, [grant]));
+  }
+
+  remove(filter: string, subscriber: LiveSubscriber): void {
+    const subscribers = this.#tree.get(filter);
+    if (subscribers?.delete(subscriber) && subscribers.size === 0) this.#tree.delete(filter);
+    this.#closeIfUnused();
+  }
+
+  visit(source: ReplicaSetId, message: StoredMessage): number {
+    const matches = this.#tree.match(message.name);
+    const subscribers = matches.length > 1 ? merged(matches) : matches[0];
+    subscribers?.forEach((grants, subscriber) => subscriber.offer(source, message, grants));
+    return sumOf(matches, ({ size }) => size);
+  }
+
+  close(): void {
+    this.#feed?.close();
+    this.#feed = undefined;
+  }
+
+  async #reachEnds(feed: MessageFeed, filters: readonly string[]): Promise<Cut> {
+    const cut = await this.#routing.mqtt.ranges.cutFor(filters);
+    await feed.reach(cut);
+    return cut;
+  }
+
+  #closeIfUnused(): void {
+    if (this.#cutting === 0 && this.#tree.isEmpty) this.close();
+  }
+}
+
+function merged(matches: readonly Subscribers[]): Subscribers {
+  const all = new Map<LiveSubscriber, Grant[]>();
+  for (const subscribers of matches) {
+    for (const [subscriber, grants] of subscribers) if (all.get(subscriber)?.push(...grants) === undefined) all.set(subscriber, [...grants]);
+  }
+  return all;
+}

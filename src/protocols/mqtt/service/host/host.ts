@@ -1,0 +1,117 @@
+import { authorOf } from "../../../../base/access/authors.js";
+import { countdown, ownCall } from "../../../../base/call-context.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import type { Counter } from "../../../../base/ports.js";
+import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
+import { ensureInternalTopic } from "../../../../server/routing/internal-topics.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { NameAccess } from "../../../../server/security/name-access.js";
+import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
+import type { SeatId, Will } from "../../state/sessions/steps.js";
+import { nameRefusal, preparedHome, sizeRefusal, tooLarge } from "../message-checks.js";
+import { retrying } from "../retrying.js";
+import { type Connected, coordinatorOf, parcelOf } from "../seat-notes.js";
+import type { Session, SessionClient, SessionRequest, Sessions } from "../session-port.js";
+import { CoordinatorLine } from "./coordinator-line.js";
+import { FanOut } from "./fan-out.js";
+import { HostedSession } from "./hosted-session.js";
+import { PublishLanes } from "./publish-lanes.js";
+import type { HostParts } from "./session-parts.js";
+import { Stalls } from "./stalls.js";
+
+/** The sessions whose connections are on this broker. */
+export class Host implements Sessions, HostParts {
+  readonly routing: Routing;
+  readonly fanOut: FanOut;
+  readonly lanes: PublishLanes;
+  readonly stalls = new Stalls();
+  readonly memory = { publishingBytes: 0, queued: 0 };
+  readonly traffic: HostParts["traffic"] = { received: [0, 0, 0], delivered: [0, 0, 0] };
+  readonly #lines = new Map<ReplicaSetId, CoordinatorLine>();
+  #id: string | undefined;
+  #shortenedDeliveries: Counter | undefined;
+  #preparing: Promise<void> | undefined;
+
+  constructor(routing: Routing) {
+    this.routing = routing;
+    this.fanOut = new FanOut(routing);
+    this.lanes = new PublishLanes(routing);
+  }
+
+  get shortenedDeliveries(): Counter {
+    this.#shortenedDeliveries ??= this.routing.brokerMetrics.counter("quire_shortened_deliveries_total", { protocol: "mqtt" });
+    return this.#shortenedDeliveries;
+  }
+
+  async open(request: SessionRequest, client: SessionClient, signal: AbortSignal): Promise<Session> {
+    const { clientId, cleanStart, expiryMs, inflightMax, call } = request;
+    const access = new NameAccess(call, clientId, this.routing.mqtt.mappings);
+    const arrivedMs = this.routing.time.now().latestMs;
+    await call.turn({ requestsPerSecond: 1 });
+    await this.prepare();
+    const will = await this.#willOf(request, access);
+    const line = this.lineOf(clientId);
+    let state: Connected | undefined;
+    const seated = (seat: number, connected: Connected): HostedSession => {
+      state = connected;
+      return new HostedSession({ host: this, client, access, line, seat }, request, connected);
+    };
+    const session = await line.arrive(
+      { kind: "connect", clientId, user: call.caller.principal ?? "", cleanStart, expiryMs, window: inflightMax, will, arrivedMs },
+      { undo: { kind: "disconnect", sendsWill: "if owed" }, signal, seated },
+    );
+    try {
+      await session.resume(state as Connected);
+      return session;
+    } catch (thrown) {
+      void session.close({ will: "send" });
+      throw thrown;
+    }
+  }
+
+  /** Creates the coordinators and the default topic at the first use of MQTT. @throws QuireError */
+  prepare(): Promise<void> | undefined {
+    const { routing } = this;
+    if (routing.view.topic(MQTT_TOPIC) !== undefined) return undefined;
+    const call = ownCall(countdown(routing.clock, mqttLimits.requestMs));
+    const create = async (): Promise<void> => {
+      await routing.mqtt.mappings.prepare();
+      await ensureInternalTopic(routing, "create-mqtt-coordinators", call);
+    };
+    this.#preparing ??= retrying(routing, routing.mqtt.stopped, create, ({ retry }) => retry === "never" || call.remainingMs() === 0).finally(() => {
+      this.#preparing = undefined;
+    });
+    return this.#preparing;
+  }
+
+  *all(): Generator<HostedSession> {
+    for (const { seats } of this.#lines.values()) for (const holder of seats.values()) if (holder instanceof HostedSession) yield holder;
+  }
+
+  at(coordinator: ReplicaSetId, { host, seat }: SeatId): HostedSession | undefined {
+    const holder = this.#lines.get(coordinator)?.seats.get(seat);
+    return host === this.#id && holder instanceof HostedSession ? holder : undefined;
+  }
+
+  lineOf(key: string): CoordinatorLine {
+    const { view, random } = this.routing;
+    const partition = coordinatorOf(view, key);
+    this.#id ??= `${view.self}:${random.uuid().slice(-12)}`;
+    const line = this.#lines.get(partition) ?? new CoordinatorLine(this.routing, partition, this.#id);
+    this.#lines.set(partition, line);
+    return line;
+  }
+
+  async #willOf({ will, clientId, call }: SessionRequest, access: NameAccess): Promise<Will | undefined> {
+    if (will === undefined) return undefined;
+    const { name } = will.message;
+    const record = recordOfMessage(will.message, clientId, 0);
+    const bytes = bytesOfRecord(record);
+    if (bytes > mqttLimits.willBytes) throw tooLarge(bytes, mqttLimits.willBytes, "for a will; shorten it");
+    const refusal = nameRefusal(this.routing, name) ?? sizeRefusal(this.routing, await preparedHome(this.routing, name), bytes);
+    if (refusal !== undefined) throw refusal;
+    await access.require("write", name);
+    return { ...parcelOf(name, record), caller: authorOf(call.caller), delayMs: will.delayMs };
+  }
+}

@@ -1,0 +1,189 @@
+import type { QuireError } from "../../../../base/errors.js";
+import type { NameAccess } from "../../../../server/security/name-access.js";
+import type { SessionCall } from "../../../../server/security/session-call.js";
+import type { MqttClient, MqttSubscription } from "../../model/descriptions.js";
+import type { Message, Qos } from "../../model/message.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
+import { optionsOf, type SubscriptionRequest } from "../../model/subscription.js";
+import type { Flight } from "../../state/sessions/steps.js";
+import { expected } from "../retrying.js";
+import type { Connected, Given } from "../seat-notes.js";
+import type { Session, SessionClient, SessionClosing, SessionRequest } from "../session-port.js";
+import { leftBehind, seatEnded } from "../session-refusals.js";
+import type { CoordinatorLine, SeatHolder } from "./coordinator-line.js";
+import type { Acknowledgement } from "./packet-window.js";
+import { Publisher } from "./publisher.js";
+import { Sender } from "./sender.js";
+import type { HostParts, SessionParts } from "./session-parts.js";
+import { Subscriptions } from "./subscriptions.js";
+
+/** A session during one connection. It creates its parts at their first use, because most devices only publish or only subscribe. */
+export class HostedSession implements Session, SessionParts, SeatHolder {
+  readonly host: HostParts;
+  readonly client: SessionClient;
+  readonly call: SessionCall;
+  readonly access: NameAccess;
+  readonly clientId: string;
+  readonly inflightMax: number;
+  readonly queuedMax: number;
+  readonly line: CoordinatorLine;
+  readonly seat: number;
+  readonly serial: number;
+  readonly epoch: number;
+  readonly repeatsThrough: number;
+  readonly isPresent: boolean;
+  readonly isStored: boolean;
+  isRunning = false;
+  hasEnded = false;
+  readonly #expiryMs: number;
+  readonly #sinceMs: number;
+  #hasStarted = false;
+  #endReason: QuireError | undefined;
+  #closed: Promise<void> | undefined;
+  #publisher: Publisher | undefined;
+  #sender: Sender | undefined;
+  #subscriptions: Subscriptions | undefined;
+
+  constructor(parts: Pick<SessionParts, "host" | "client" | "access" | "line" | "seat">, request: SessionRequest, connected: Connected) {
+    ({ host: this.host, client: this.client, access: this.access, line: this.line, seat: this.seat } = parts);
+    ({ call: this.call, clientId: this.clientId, inflightMax: this.inflightMax, queuedMax: this.queuedMax } = request);
+    ({ session: this.serial, epoch: this.epoch, repeatsThrough: this.repeatsThrough, isPresent: this.isPresent } = connected);
+    this.#expiryMs = request.expiryMs;
+    this.#sinceMs = Math.round(this.host.routing.time.now().latestMs);
+    this.isStored = this.#expiryMs > 0 || this.isPresent;
+    for (const packetId of connected.receivedIds) this.#publishing().received(packetId);
+    this.given(connected.flights);
+  }
+
+  /** @throws QuireError */
+  async resume(connected: Connected): Promise<void> {
+    if (connected.grants.length > 0) await this.#subscribed().resume(connected);
+  }
+
+  start(): void {
+    this.#hasStarted = true;
+    if (this.#endReason !== undefined) return this.client.end(this.#endReason);
+    this.isRunning = !this.hasEnded;
+    this.#sender?.pump();
+  }
+
+  given(flights: Given): void {
+    if (flights.length > 0) this.#sending().addFlights(flights as readonly Flight[]);
+  }
+
+  end(why: QuireError): void {
+    // The next connection begins after the takeover's time, and no message of this one may follow its messages.
+    if (why.reason === "MEMBER_FENCED" && this.#publisher?.isBusy) this.host.routing.clock.after(mqttLimits.takeoverMs / 2, () => this.#publisher?.giveUp(why));
+    if (this.hasEnded) return;
+    const wasRunning = this.isRunning;
+    [this.hasEnded, this.isRunning, this.#endReason] = [true, false, why];
+    if (why.reason === "LEADER_UNKNOWN") this.#publisher?.giveUp(why);
+    if (wasRunning) this.client.end(why);
+  }
+
+  publish(message: Message, packetId: number, done: (refusal?: QuireError) => void): void {
+    this.host.traffic.received[message.qos] += 1;
+    this.#publishing().publish(message, packetId, done);
+  }
+
+  backlog(): Promise<void> | undefined {
+    return this.#publisher?.backlog();
+  }
+
+  release(packetId: number, done: (wasKnown: boolean) => void): void {
+    this.#publishing().release(packetId, done);
+  }
+
+  acknowledge(packet: Acknowledgement, packetId: number): boolean {
+    const isKnown = this.#sender?.window.acknowledge(packet, packetId) ?? false;
+    this.#sender?.pump();
+    return isKnown;
+  }
+
+  subscribe(requests: readonly SubscriptionRequest[], done: (outcomes: readonly (Qos | QuireError)[]) => void): void {
+    void this.#change((subscriptions) => subscriptions.subscribe(requests, done));
+  }
+
+  unsubscribe(filters: readonly string[], done: (haveExisted: readonly boolean[]) => void): void {
+    void this.#change(async (subscriptions) => done(await subscriptions.unsubscribe(filters)));
+  }
+
+  /** Counts only what this broker has. The coordinator has the backlog of a stored session. */
+  describe(): MqttClient {
+    return {
+      clientId: this.clientId,
+      user: this.call.caller.principal ?? "",
+      nodeId: this.host.routing.view.self,
+      sinceMs: this.#sinceMs,
+      expiryMs: this.#expiryMs,
+      subscriptions: this.#subscriptions?.grants.size ?? 0,
+      backlog: this.#sender?.queued ?? 0,
+      inflight: this.#sender?.window.unshared ?? 0,
+      lost: this.#sender?.lost ?? 0,
+    };
+  }
+
+  filters(): MqttSubscription[] {
+    return Array.from(this.#subscriptions?.grants ?? [], ([filter, grant]) => ({ filter, ...optionsOf(grant) }));
+  }
+
+  pinged(): void {
+    this.#sender?.window.pinged();
+  }
+
+  drained(): void {
+    this.#sender?.pump();
+  }
+
+  /** The requests to the coordinator continue after the time limit. */
+  close(closing: SessionClosing): Promise<void> {
+    [this.hasEnded, this.isRunning] = [true, false];
+    this.#closed ??= new Promise((resolve) => {
+      const timer = this.host.routing.clock.after(mqttLimits.graceMs, () => resolve(this.#publisher?.giveUp(seatEnded("abandoned"))));
+      void this.#close(closing).then(() => resolve(timer.cancel()));
+    });
+    return this.#closed;
+  }
+
+  /** The will follows the last messages. A postponed one is left to the coordinator, which soon misses this broker. */
+  async #close({ will, expiryMs }: SessionClosing): Promise<void> {
+    const { line, seat } = this;
+    this.#sender?.close(this.#endReason?.reason === "BUFFER_FULL" ? "slow_subscriber" : "session_ended");
+    const leaving = this.#subscriptions?.close(this.#expiryMs > 0 && expiryMs !== 0);
+    // Clients could otherwise leave a message behind with each of any number of connections.
+    if (this.host.memory.publishingBytes > 2 * mqttLimits.publishingBytesPerBroker) this.#publisher?.giveUp(leftBehind());
+    await this.#publisher?.settled();
+    line.forget(seat);
+    const last =
+      will === "postpone"
+        ? line.request(seat, { kind: "unsubscribe", filters: [] })
+        : line.request(seat, { kind: "disconnect", sendsWill: will === "send" && (this.#hasStarted || "if owed"), expiryMs });
+    await Promise.all([last.catch(expected), leaving]);
+  }
+
+  /** The client's earlier messages come first, so that a subscription finds the retained ones among them. */
+  async #change(run: (subscriptions: Subscriptions) => Promise<void>): Promise<void> {
+    try {
+      await this.call.turn({ requestsPerSecond: 1 });
+      await this.#publisher?.settled();
+      if (!this.hasEnded) await run(this.#subscribed());
+    } catch (thrown) {
+      this.end(expected(thrown));
+    }
+  }
+
+  #publishing(): Publisher {
+    this.#publisher ??= new Publisher(this);
+    return this.#publisher;
+  }
+
+  #sending(): Sender {
+    this.#sender ??= new Sender(this);
+    return this.#sender;
+  }
+
+  #subscribed(): Subscriptions {
+    this.#subscriptions ??= new Subscriptions(this, this.#sending());
+    return this.#subscriptions;
+  }
+}

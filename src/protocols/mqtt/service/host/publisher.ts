@@ -1,0 +1,236 @@
+import { Fifo } from "../../../../base/algorithms/fifo.js";
+import { QuireError } from "../../../../base/errors.js";
+import { limits } from "../../../../base/limits.js";
+import type { Message } from "../../model/message.js";
+import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
+import { jobOfExpiry } from "../../model/subscriber-options.js";
+import type { Source } from "../mappings-port.js";
+import { nameRefusal, preparedHome, sizeRefusal, tooLarge } from "../message-checks.js";
+import { expected } from "../retrying.js";
+import { parcelOf } from "../seat-notes.js";
+import type { LaneRecord, LaneWriter } from "./publish-lanes.js";
+import type { SessionParts } from "./session-parts.js";
+
+interface Publish extends LaneRecord {
+  readonly message: Message;
+  /** 0 unless the QoS is 2. */
+  readonly packetId: number;
+  readonly done: (refusal?: QuireError) => void;
+  isChecked: boolean;
+  refusal: QuireError | undefined;
+}
+
+interface Release {
+  readonly message?: undefined;
+  readonly packetId: number;
+  readonly done: (wasKnown: boolean) => void;
+}
+
+/** The approximate memory of a message without its bytes. */
+const MESSAGE_BYTES = 700;
+/** More PUBRELs than there are packet ids. */
+const WAITING_MAX = 0x1_0000;
+
+/** Stores the messages of one connection in their order, and keeps the packet ids of those with QoS 2. */
+export class Publisher implements LaneWriter {
+  failure: QuireError | undefined;
+  readonly #session: SessionParts;
+  readonly #waiting = new Fifo<Publish | Release>();
+  #isBlocked = false;
+  /** The unanswered requests to the lanes and to the outbox. A message waits for those on the other way, which could otherwise be stored after it. */
+  #inLanes = 0;
+  #inOutbox = 0;
+  /** The packet ids with an unanswered request. Each has at most one, so that repeated requests cannot store a message twice. */
+  #busyIds: Set<number> | undefined;
+  /** The ids that wait for PUBREL. A stored session needs this copy too: after a refused repetition, the client would reuse an id that the coordinator has. */
+  #receivedIds: Set<number> | undefined;
+  #bytes = 0;
+  #waiters: { readonly isDue: () => boolean; readonly resolve: () => void }[] | undefined;
+
+  constructor(session: SessionParts) {
+    this.#session = session;
+  }
+
+  get isBusy(): boolean {
+    return this.#bytes > 0 || this.#waiting.size > 0;
+  }
+
+  publish(message: Message, givenId: number, done: Publish["done"]): void {
+    const { host, clientId, call, access } = this.#session;
+    const record = recordOfMessage(message, clientId, host.routing.time.now().latestMs);
+    const [bytes, packetId] = [bytesOfRecord(record), message.qos === 2 ? givenId : 0];
+    this.#count(bytes + MESSAGE_BYTES);
+    this.#waiting.push({
+      record,
+      bytes,
+      job: host.routing.mqttBroker.strictMessages ? jobOfExpiry(message.properties.expirySeconds) : null,
+      writer: this,
+      message,
+      packetId,
+      done,
+      isChecked: !call.isLimited() && access.mayPublish(message.name),
+      refusal: nameRefusal(host.routing, message.name),
+    });
+    this.#run();
+  }
+
+  release(packetId: number, done: Release["done"]): void {
+    if (this.#waiting.size >= WAITING_MAX) return this.#session.end(new QuireError("THROTTLED", `more than ${WAITING_MAX} PUBRELs wait; send each only once`));
+    this.#waiting.push({ packetId, done });
+    this.#run();
+  }
+
+  backlog(): Promise<void> | undefined {
+    return this.#hasRoom(1) ? undefined : this.#until(() => this.#hasRoom(0.5));
+  }
+
+  /** Resolves when all messages so far have an outcome. */
+  settled(): Promise<void> | undefined {
+    return this.isBusy ? this.#until(() => !this.isBusy) : undefined;
+  }
+
+  /** Refuses the messages that have not left this broker. The client repeats them elsewhere, and a late copy would follow its newer ones, or its will. */
+  giveUp(why: QuireError): void {
+    this.failure ??= why;
+    if (this.#inLanes > 0) this.#session.host.lanes.purgeSoon();
+  }
+
+  written(record: LaneRecord, error: QuireError | undefined): void {
+    this.#inLanes -= 1;
+    this.#answered(record as Publish, error);
+  }
+
+  /** Notes the id of a stored message with QoS 2. */
+  received(packetId: number): void {
+    this.#receivedIds = (this.#receivedIds ?? new Set()).add(packetId);
+  }
+
+  #hasRoom(share: number): boolean {
+    const isShort = this.#session.host.memory.publishingBytes > mqttLimits.publishingBytesPerBroker;
+    return this.#waiting.size === 0 && this.#bytes <= (isShort ? 0 : share * mqttLimits.publishingBytes);
+  }
+
+  #until(isDue: () => boolean): Promise<void> {
+    return new Promise((resolve) => (this.#waiters = [...(this.#waiters ?? []), { isDue, resolve }]));
+  }
+
+  #run(): void {
+    for (let next = this.#waiting.at(0); next !== undefined && !this.#isBlocked && !this.#busyIds?.has(next.packetId); next = this.#waiting.at(0)) {
+      if (next.message === undefined) this.#release(this.#waiting.shift() as Release);
+      else if (!next.isChecked) this.#check(next);
+      else if (!this.#begin(next)) break;
+    }
+    const due = this.#waiters?.filter(({ isDue }) => isDue());
+    if (due === undefined || due.length === 0) return;
+    this.#waiters = due.length === this.#waiters?.length ? undefined : this.#waiters?.filter((waiter) => !due.includes(waiter));
+    for (const { resolve } of due) resolve();
+  }
+
+  /** The quota comes first, and so limits refused messages too. Its wait ends with the connection, and the message is still stored then. */
+  #check(publish: Publish): void {
+    const { call, access } = this.#session;
+    publish.isChecked = true;
+    const turn = call.isLimited() ? call.turn({ requestsPerSecond: 1, recordsInPerSecond: 1, bytesInPerSecond: publish.bytes }) : undefined;
+    const permit = (): Promise<void> | undefined => (publish.refusal === undefined ? access.require("write", publish.message.name) : undefined);
+    const waiting = turn === undefined ? permit() : turn.then(permit, permit);
+    if (waiting !== undefined) this.#block(publish, waiting);
+  }
+
+  #block(publish: Publish, work: Promise<unknown>): void {
+    this.#isBlocked = true;
+    void work.catch(expected).then((outcome) => {
+      if (outcome instanceof QuireError && outcome.reason === "PERMISSION_DENIED") publish.refusal = outcome;
+      else if (outcome instanceof QuireError) this.#fail(outcome);
+      this.#isBlocked = false;
+      this.#run();
+    });
+  }
+
+  /** Returns false if the message must wait. */
+  #begin(publish: Publish): boolean {
+    const { host, isStored } = this.#session;
+    const { message, record, bytes, packetId } = publish;
+    const isRepeated = this.#receivedIds?.has(packetId) === true;
+    if (isRepeated) publish.refusal = undefined;
+    if (isRepeated || (publish.refusal ?? this.failure) !== undefined) {
+      this.#waiting.shift();
+      this.#finish(publish, this.failure);
+      return true;
+    }
+    const needsOutbox = packetId !== 0 && isStored;
+    const home = host.routing.mqtt.mappings.targetOf(message.name, record.key);
+    if (home === undefined) this.#block(publish, preparedHome(host.routing, message.name));
+    if (home === undefined || (needsOutbox ? this.#inLanes : this.#inOutbox) > 0) return false;
+    publish.refusal = sizeRefusal(host.routing, home, bytes) ?? largeRefusal(publish, needsOutbox);
+    if (publish.refusal === undefined) this.#send(this.#waiting.shift() as Publish, needsOutbox ? undefined : home);
+    return true;
+  }
+
+  #send(publish: Publish, lane: Source | undefined): void {
+    const { host, line, seat } = this.#session;
+    const { packetId, message, record } = publish;
+    if (packetId !== 0) this.#occupy(packetId);
+    if (lane !== undefined) {
+      this.#inLanes += 1;
+      return host.lanes.add(lane, publish);
+    }
+    this.#inOutbox += 1;
+    line.ask(seat, { kind: "receive", packetId, parcel: parcelOf(message.name, record) }, (error) => {
+      this.#inOutbox -= 1;
+      this.#answered(publish, error ?? undefined);
+    });
+  }
+
+  #release({ packetId, done }: Release): void {
+    const { isStored, line, seat } = this.#session;
+    const wasKnown = this.#receivedIds?.delete(packetId) ?? false;
+    if (!isStored) return done(wasKnown);
+    this.#occupy(packetId);
+    line.ask(seat, { kind: "release", packetId }, (outcome) => {
+      this.#busyIds?.delete(packetId);
+      // After a failover, the id may be unknown because the first attempt has released it. Clients take 0x92 for a failure, and would publish again.
+      if (outcome instanceof QuireError) this.#fail(outcome);
+      else done(true);
+      this.#run();
+    });
+  }
+
+  #occupy(packetId: number): void {
+    this.#busyIds = (this.#busyIds ?? new Set()).add(packetId);
+  }
+
+  #answered(publish: Publish, error: QuireError | undefined): void {
+    this.#busyIds?.delete(publish.packetId);
+    if (publish.packetId !== 0 && error === undefined) this.received(publish.packetId);
+    this.#finish(publish, error);
+    this.#run();
+  }
+
+  #finish({ bytes, message, refusal, done }: Publish, error: QuireError | undefined): void {
+    const { host, clientId } = this.#session;
+    const why = error ?? refusal;
+    this.#count(-bytes - MESSAGE_BYTES);
+    // The publisher of QoS 0 gets no answer.
+    if (why !== undefined && message.qos === 0) host.routing.mqtt.dropped.count("refused", 1, { clientId, why: why.message });
+    if (error === undefined) done(refusal);
+    else this.#fail(error);
+  }
+
+  #fail(error: QuireError): void {
+    this.failure ??= error;
+    this.#session.end(error);
+  }
+
+  #count(bytes: number): void {
+    this.#bytes += bytes;
+    this.#session.host.memory.publishingBytes += bytes;
+  }
+}
+
+/** The limits that a topic with large records does not raise. */
+function largeRefusal({ bytes, message: { payload } }: Publish, needsOutbox: boolean): QuireError | undefined {
+  if (needsOutbox && bytes > limits.batchBytes) return tooLarge(bytes, limits.batchBytes, "for QoS 2 in a lasting session; use QoS 1");
+  const limit = limits.keyAndHeadersBytes;
+  return bytes - payload.length > limit ? tooLarge(bytes, limit, "without the payload; send fewer properties") : undefined;
+}

@@ -1,0 +1,50 @@
+import type { QuireError } from "../../../../base/errors.js";
+import type { Counter } from "../../../../base/ports.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { NameAccess } from "../../../../server/security/name-access.js";
+import type { SessionCall } from "../../../../server/security/session-call.js";
+import type { SessionClient } from "../session-port.js";
+import type { CoordinatorLine } from "./coordinator-line.js";
+import type { FanOut } from "./fan-out.js";
+import type { PublishLanes } from "./publish-lanes.js";
+import type { Stalls } from "./stalls.js";
+
+/** What the connections of a broker share. */
+export interface HostParts {
+  readonly routing: Routing;
+  readonly fanOut: FanOut;
+  readonly lanes: PublishLanes;
+  readonly stalls: Stalls;
+  readonly shortenedDeliveries: Counter;
+  /** See `mqttLimits.publishingBytesPerBroker` and `queuedPerBroker`. */
+  readonly memory: { publishingBytes: number; queued: number };
+  /** The PUBLISH packets since the start of the broker, by QoS. */
+  readonly traffic: Record<"received" | "delivered", [number, number, number]>;
+  /** Returns the line to the coordinator of a client id or a shared filter. */
+  lineOf(key: string): CoordinatorLine;
+}
+
+/** What the parts of one connection's session share. */
+export interface SessionParts {
+  readonly host: HostParts;
+  readonly client: SessionClient;
+  readonly call: SessionCall;
+  readonly access: NameAccess;
+  readonly clientId: string;
+  readonly inflightMax: number;
+  readonly queuedMax: number;
+  readonly line: CoordinatorLine;
+  readonly seat: number;
+  /** The epoch in which the session began, and that of the connection. */
+  readonly serial: number;
+  readonly epoch: number;
+  /** An earlier connection may have sent the flights up to this serial. */
+  readonly repeatsThrough: number;
+  /** Whether the coordinator keeps the subscriptions and packet ids. Otherwise they end with the connection, and only this broker has them. */
+  readonly isStored: boolean;
+  /** Whether the client may be called. */
+  readonly isRunning: boolean;
+  readonly hasEnded: boolean;
+  /** Ends the connection. */
+  end(why: QuireError): void;
+}

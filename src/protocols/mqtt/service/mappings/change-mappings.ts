@@ -1,0 +1,56 @@
+/** Lists and replaces the mappings for operators. */
+
+import { type CallContext, ownCall } from "../../../../base/call-context.js";
+import { QuireError } from "../../../../base/errors.js";
+import { MQTT_LEVEL } from "../../../../base/feature-level.js";
+import { checkTopicName } from "../../../../base/names.js";
+import { topicNotFound } from "../../../../base/refusals.js";
+import { abortable } from "../../../../base/waiting.js";
+import { awaitBrokers } from "../../../../server/routing/await-brokers.js";
+import { askController } from "../../../../server/routing/operations/ask-controller.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { checkReady } from "../../../../server/routing/topics.js";
+import { type ChangedMappings, checkMappingFilters, DEFAULT_MQTT_TOPIC, type MappingTable } from "../../model/mapping.js";
+import type { MappingsChange } from "../../state/mappings/mqtt-info.js";
+import { expected } from "../retrying.js";
+import { newSources } from "./new-sources.js";
+
+export async function listMappings({ view, mqtt }: Routing): Promise<MappingTable> {
+  checkReady(view);
+  if (view.featureLevel >= MQTT_LEVEL) await mqtt.mappings.catchUp();
+  const { version, mappings, defaultPartitions } = view.mqtt;
+  return { version, mappings, defaultPartitions };
+}
+
+/** Resolves when the connected brokers use the new mappings. @throws QuireError INVALID_NAME, and the errors of `MqttAdmin.changeMqtt` */
+export async function setMappings(routing: Routing, change: MappingsChange, context: CallContext): Promise<ChangedMappings> {
+  const { view, mqtt } = routing;
+  const topics = change.mappings.map(({ topic }) => topic);
+  checkMappingFilters(change.mappings.map(({ filter }) => filter));
+  for (const topic of topics) checkTopicName(topic);
+  await mqtt.mappings.catchUp();
+  // A request with a misspelt topic must not create the default topic.
+  const missing = topics.find((topic) => topic !== DEFAULT_MQTT_TOPIC && view.topic(topic) === undefined);
+  if (missing !== undefined) throw topicNotFound(missing);
+  await mqtt.mappings.prepare();
+  // The caller needs no permission for the topics.
+  const added = await newSources(
+    routing,
+    topics,
+    ownCall(() => context.remainingMs(), context.signal),
+  );
+  const table = await askController(routing, { kind: "change-mqtt", command: { ...change, kind: "set-mqtt-mappings", added } }, context);
+  await awaitBrokers(routing, { mqttVersion: table.version }, context);
+  return { ...table, isMovingRetained: !(await haveRetainedMoved(routing, context)) };
+}
+
+/** The change is committed, so a move that takes too long is no error. */
+async function haveRetainedMoved({ clock, mqtt }: Routing, context: CallContext): Promise<boolean> {
+  const waiting = new AbortController();
+  const end = (): void => waiting.abort(new QuireError("DEADLINE", "retained messages are still moving"));
+  const timer = clock.after(context.remainingMs() * 0.5, end);
+  const failure = await abortable(mqtt.retained.awaitMoves(waiting.signal), waiting.signal).catch(expected);
+  timer.cancel();
+  end();
+  return failure === undefined;
+}

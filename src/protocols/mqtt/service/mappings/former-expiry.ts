@@ -1,0 +1,56 @@
+import { pause } from "../../../../base/waiting.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { mappingLimits } from "../../model/mapping.js";
+import { expected } from "../retrying.js";
+
+const CHECK_MS = 60_000;
+
+/** Lets the controller forget former mappings, so that feeds stop reading their topics. It has no timer while there are none. */
+export class FormerExpiry {
+  readonly #routing: Routing;
+  readonly #stopping = new AbortController();
+  readonly #unwatch: () => void;
+  #isRunning = false;
+
+  constructor(routing: Routing) {
+    this.#routing = routing;
+    this.#unwatch = routing.view.watch(() => this.#wake());
+    this.#wake();
+  }
+
+  stop(): void {
+    this.#unwatch();
+    this.#stopping.abort();
+  }
+
+  get #hasWork(): boolean {
+    const { view } = this.#routing;
+    return view.mqtt.former.length > 0 && view.controller === view.self && !this.#stopping.signal.aborted;
+  }
+
+  #wake(): void {
+    if (!this.#isRunning && this.#hasWork) void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#routing;
+    this.#isRunning = true;
+    // The hour may have passed while the cluster was down. Feeds then need time for the last records of the former topics.
+    await pause(clock, mappingLimits.overlapMs, this.#stopping.signal);
+    while (this.#hasWork) {
+      // The next check tries again.
+      await this.#forget().catch(expected);
+      await pause(clock, CHECK_MS, this.#stopping.signal);
+    }
+    this.#isRunning = false;
+  }
+
+  async #forget(): Promise<void> {
+    const { view, time, mqtt, operationsAdmin } = this.#routing;
+    const { earliestMs } = time.now();
+    const due = view.mqtt.former.findLast(({ replacedMs }) => replacedMs + mappingLimits.keptMs <= earliestMs);
+    if (due === undefined) return;
+    await mqtt.retained.awaitMoves(mqtt.stopped);
+    await operationsAdmin.changeMqtt({ kind: "forget-mqtt-mappings", throughVersion: due.version });
+  }
+}

@@ -1,0 +1,21 @@
+import type { CallContext } from "../../../../base/call-context.js";
+import { QuireError } from "../../../../base/errors.js";
+import { listOffsets } from "../../../../server/routing/list-offsets.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import type { SourceTopic } from "../../state/mappings/mqtt-info.js";
+
+/** Returns the present ends of those named topics that exist and are no sources yet. @throws QuireError if a leader does not answer */
+export function newSources(routing: Routing, names: readonly string[], context: CallContext): Promise<SourceTopic[]> {
+  const { view } = routing;
+  const topics = [...new Set(names)].filter((name) => !view.mqtt.topics.some(({ topic }) => topic === name)).flatMap((name) => view.topic(name) ?? []);
+  return Promise.all(
+    topics.map(async ({ name: topic, topicId, assignments }) => {
+      const queries = assignments.map(({ partition }) => ({ topic, partition, position: { kind: "latest" } as const }));
+      const firstOffsets = (await listOffsets(routing, queries, context)).map((end) => {
+        if (end instanceof QuireError) throw end;
+        return end.offset;
+      });
+      return { topic, topicId, firstOffsets };
+    }),
+  );
+}

@@ -1,0 +1,46 @@
+/** Decides whether and where a message of a client can be stored. */
+import { QuireError } from "../../../base/errors.js";
+import { metadataNotRead } from "../../../base/refusals.js";
+import { shown } from "../../../base/shown.js";
+import { LARGE_RECORD_REMEDY } from "../../../base/topics/size-limits.js";
+import { sizeLimitsFor } from "../../../server/routing/encode-batch.js";
+import type { Routing } from "../../../server/routing/routing.js";
+import { UNWANTED_CHARACTER } from "../model/deliverable.js";
+import { sizeProblem } from "../model/names.js";
+import type { Source } from "./mappings-port.js";
+
+/** Like `Mappings.targetOf`, and creates the default topic if it is missing. @throws QuireError */
+export async function preparedHome({ mqtt: { mappings }, view }: Routing, name: string): Promise<Source> {
+  await mappings.prepare();
+  const home = mappings.targetOf(name, Buffer.from(name));
+  if (home === undefined) throw metadataNotRead(view.self);
+  return home;
+}
+
+export function textRefusal(kind: "name" | "filter", text: string): QuireError | undefined {
+  const problem = sizeProblem(text);
+  return problem === undefined ? undefined : new QuireError("INVALID_NAME", `the ${kind} ${shown(text)} ${problem}; shorten it`);
+}
+
+/** Tools trust `$SYS` to come from the broker, and nobody could subscribe to a name below `$share`. */
+export function nameRefusal({ mqttBroker }: Routing, name: string): QuireError | undefined {
+  if (mqttBroker.strictMessages && UNWANTED_CHARACTER.test(name)) {
+    return new QuireError(
+      "INVALID_NAME",
+      `the name ${shown(name)} has a control character or noncharacter, at which subscribers disconnect (mqtt.strictMessages); remove it`,
+    );
+  }
+  if (!name.startsWith("$SYS/") && !name.startsWith("$share/")) return textRefusal("name", name);
+  return new QuireError("INVALID_NAME", `the name ${shown(name)} is reserved, like all below $SYS and $share; use another one`);
+}
+
+export const tooLarge = (bytes: number, limit: number, remedy: string): QuireError =>
+  new QuireError("RECORD_TOO_LARGE", `the message takes ${bytes} bytes with its name and properties; the limit is ${limit} ${remedy}`, {
+    details: { bytes, limit },
+  });
+
+export function sizeRefusal({ view, writer }: Routing, { topic }: Source, bytes: number): QuireError | undefined {
+  const { recordBytesMax, batchBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, topic);
+  const limit = Math.min(recordBytesMax, batchBytesMax);
+  return bytes <= limit ? undefined : tooLarge(bytes, limit, `in topic ${topic}; ${LARGE_RECORD_REMEDY}`);
+}

@@ -1,0 +1,21 @@
+import type { OpenBytePipe } from "../../../base/byte-pipe.js";
+import type { ReplicaSetId } from "../../../base/ids.js";
+import type { Logger } from "../../../base/ports.js";
+import type { RecordCodec } from "../../../core/broker/formats/record-codec.js";
+import type { ServedPartition, ServedPartitions } from "../../../core/broker/partition/served-partitions.js";
+import type { BrokerInfo } from "../../../core/cluster/view.js";
+import type { LocalRetained } from "../state/retained/local-retained.js";
+
+/** The parts of a broker that only MQTT uses. */
+export interface MqttBroker {
+  /** The setting `mqtt.strictMessages`. */
+  readonly strictMessages: boolean;
+  /** The setting `mqtt.emojiNames`. */
+  readonly emojiNames: boolean;
+  readonly partitions: ServedPartitions;
+  readonly records: RecordCodec;
+  readonly retained: LocalRetained;
+  readonly logger: Logger;
+  replicaOf(id: ReplicaSetId): ServedPartition["replica"] | undefined;
+  pipeTo(broker: BrokerInfo): OpenBytePipe;
+}

@@ -1,0 +1,126 @@
+/** The handlers of MqttService for sessions, shared groups and retained messages. */
+
+import type { Edge } from "../../../api/edge.js";
+import { integer, integerOr, refuseField } from "../../../api/validate.js";
+import { implied } from "../../../base/access/access.js";
+import { sumOf } from "../../../base/algorithms/sum-of.js";
+import type { CallContext } from "../../../base/call-context.js";
+import { MQTT_LEVEL } from "../../../base/feature-level.js";
+import { limits, MIB } from "../../../base/limits.js";
+import { shown } from "../../../base/shown.js";
+import { checkReady } from "../../../server/routing/topics.js";
+import type * as wire from "../../../wire/messages/mqtt-messages.js";
+import { checkMqttEnabled } from "../model/check-mqtt-enabled.js";
+import { MQTT_ORDERS, MQTT_STATES, type MqttMessage } from "../model/descriptions.js";
+import type { StoredMessage } from "../model/message.js";
+import { bytesOfRecord, recordOfMessage } from "../model/message-record.js";
+import { mqttLimits } from "../model/mqtt-limits.js";
+import { isShared } from "../model/names.js";
+import type { ListQuery } from "./admin/local-state.js";
+import type { Page } from "./admin/pages.js";
+
+const PAGE_SIZE = 100;
+/** A page of retained messages joins at most this many answers of leaders, and ends with the one that exceeds this size. */
+const RETAINED_PAGE = { reads: 32, bytes: MIB };
+
+export const getMqttSummary = ({ mqtt }: Edge) => mqtt.operator.summary();
+
+export async function listMqttClients({ mqtt }: Edge, request: wire.ListMqttClientsRequest) {
+  const query = {
+    ...queryOf(request),
+    user: text(request.user, "user"),
+    state: choice(request.state, "state", MQTT_STATES),
+    nodeId: integer(request.nodeId, "node_id", 0, limits.nodeIdMax),
+  };
+  const page = await mqtt.operator.clients(query);
+  return { ...page, clients: page.rows.map(({ item }) => item), nextPageToken: tokenAfter(page, query) };
+}
+
+export async function getMqttClient({ mqtt }: Edge, { clientId }: wire.GetMqttClientRequest, context: CallContext) {
+  const { will, ...detail } = await mqtt.operator.client(text(clientId, "client_id"));
+  return { ...detail, will: will && messageFor(mqtt, context, will) };
+}
+
+export async function deleteMqttSession({ mqtt }: Edge, { clientId }: wire.DeleteMqttSessionRequest) {
+  await mqtt.operator.deleteSession(text(clientId, "client_id"));
+  return {};
+}
+
+export async function listMqttSharedGroups({ mqtt }: Edge, request: wire.ListMqttSharedGroupsRequest) {
+  const query = queryOf(request);
+  const page = await mqtt.operator.groups(query);
+  return { ...page, groups: page.rows.map(({ item }) => item), nextPageToken: tokenAfter(page, query) };
+}
+
+export async function getMqttSharedGroup({ mqtt }: Edge, { filter }: wire.GetMqttSharedGroupRequest) {
+  const { clients, ...group } = await mqtt.operator.group(text(filter, "filter"));
+  return { group, clients };
+}
+
+export async function listMqttRetained({ mqtt, view }: Edge, request: wire.ListMqttRetainedRequest, context: CallContext) {
+  const size = integerOr(request.pageSize, "page_size", 1, limits.pageSize, PAGE_SIZE);
+  const payloadBytesMax = integer(request.payloadBytesMax, "payload_bytes_max", 0, limits.largeBatchBytes) || undefined;
+  let after: string | undefined = readToken(request.pageToken, /^\d+:\d+:/)?.input ?? "";
+  checkReady(view);
+  if (view.featureLevel < MQTT_LEVEL) return {};
+  const found: StoredMessage[] = [];
+  for (let [reads, bytes] = [0, 0]; after !== undefined && found.length < size && reads < RETAINED_PAGE.reads && bytes < RETAINED_PAGE.bytes; reads++) {
+    context.signal.throwIfAborted();
+    const { messages, next } = await mqtt.retained.list({ filter: request.filter || undefined, after, countMax: size - found.length });
+    // The source waits for messages that move.
+    if (next === after) break;
+    found.push(...messages);
+    bytes += sumOf(messages, (message) => bytesOfRecord(recordOfMessage(message, message.clientId, 0)));
+    after = next;
+  }
+  return { messages: found.map((message) => messageFor(mqtt, context, message, payloadBytesMax)), nextPageToken: tokenOf(after ?? "") };
+}
+
+export async function deleteMqttRetained({ mqtt, view }: Edge, { filter }: wire.DeleteMqttRetainedRequest, { signal }: CallContext) {
+  checkReady(view);
+  checkMqttEnabled(view.featureLevel);
+  return { deleted: await mqtt.retained.delete(filter, signal) };
+}
+
+/** Leaves out the content unless the caller could also get it by subscribing. */
+function messageFor(mqtt: Edge["mqtt"], { permissions }: CallContext, message: StoredMessage, payloadBytesMax?: number): MqttMessage {
+  const { name, qos, retain, clientId, timestampMs, payload, properties } = message;
+  const { expirySeconds, contentType, responseName, correlationData, user = [] } = properties;
+  const facts = { name, qos, retain, clientId, timestampMs, expirySeconds, payloadBytes: payload.length, userProperties: [] };
+  // The rules would take such a name, which only another protocol can write, for a shared subscription to the rest of it.
+  if (permissions !== undefined && (isShared(name) || !permissions.allows({ operation: "read", resource: "mqtt", name }))) return facts;
+  if (permissions?.allows(implied({ operation: "read", resource: "topic", name: mqtt.mappings.topicOf(name) })) === false) return facts;
+  const userProperties = user.map(([name, value]) => ({ name, value }));
+  return { ...facts, payload: payload.subarray(0, payloadBytesMax), contentType, responseName, correlationData, userProperties };
+}
+
+function queryOf(request: wire.ListMqttSharedGroupsRequest): ListQuery {
+  const order = choice(request.order, "order", MQTT_ORDERS) ?? "name";
+  const [, rank, key] = readToken(request.pageToken, new RegExp(`^${order}:(\\d{1,16}):(.+)$`, "s")) ?? [];
+  return {
+    order,
+    after: key === undefined ? undefined : { rank: Number(rank), key },
+    countMax: integerOr(request.pageSize, "page_size", 1, limits.pageSize, PAGE_SIZE),
+    contains: text(request.contains, "contains"),
+  };
+}
+
+/** The tokens of `page-token.ts` have no room for a name. */
+const tokenOf = (position: string): string => Buffer.from(position).toString("base64url");
+
+function tokenAfter({ rows, hasMore }: Page<unknown>, { order }: ListQuery): string {
+  const last = rows.at(-1);
+  return hasMore && last !== undefined ? tokenOf(`${order}:${last.rank}:${last.key}`) : "";
+}
+
+function readToken(token: string, form: RegExp): RegExpExecArray | undefined {
+  if (token === "") return undefined;
+  const parts = token.length > 4 * mqttLimits.nameBytes ? null : form.exec(Buffer.from(token, "base64url").toString());
+  return parts ?? refuseField("page_token", "was not made for this list and order", "use the next_page_token of the previous response", "INVALID_PAGE_TOKEN");
+}
+
+const text = (value: string, field: string): string =>
+  value.length <= mqttLimits.nameBytes ? value : refuseField(field, `has ${value.length} characters`, `use at most ${mqttLimits.nameBytes}`);
+
+const choice = <Name extends string>(value: string, field: string, names: readonly Name[]): Name | undefined =>
+  value === "" ? undefined : (names.find((name) => name === value) ?? refuseField(field, `is ${shown(value)}`, `use ${names.join(", ")}`));

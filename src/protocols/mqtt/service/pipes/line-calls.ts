@@ -1,0 +1,66 @@
+import { countdown } from "../../../../base/call-context.js";
+import { QuireError } from "../../../../base/errors.js";
+import type { NodeId } from "../../../../base/ids.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { isMissing } from "../../../../server/routing/topic-lookup.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
+import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
+import { expected, retrying } from "../retrying.js";
+import type { Lines } from "./lines.js";
+import type { Line, LineEvents } from "./pipe.js";
+
+/** A call is a line whose greeting is the request, and whose only value is the answer. */
+export class LineCalls implements LeaderCalls {
+  readonly #routing: Routing;
+  readonly #lines: Lines;
+  readonly #stopped: AbortSignal;
+
+  constructor(routing: Routing, lines: Lines, stopped: AbortSignal) {
+    this.#routing = routing;
+    this.#lines = lines;
+    this.#stopped = stopped;
+  }
+
+  define<Request, Answer>(kind: string, handle: LeaderCall<Request, Answer>, timeoutMs: number = mqttLimits.requestMs): LeaderCall<Request, Answer> {
+    this.#lines.serve(kind, (partition, request, line) => {
+      void handle(partition, request as Request).then(
+        (answer) => {
+          line.send(answer);
+          line.close();
+        },
+        (thrown: unknown) => line.close(expected(thrown)),
+      );
+      return { receive() {}, ended() {} };
+    });
+    return (partition, request) => {
+      const { clock, view } = this.#routing;
+      const remainingMs = countdown(clock, timeoutMs);
+      // The view of the asked broker may lack a new topic.
+      const isFinal = (error: QuireError): boolean => remainingMs() === 0 || view.partitionOf(partition) === undefined || isLasting(error);
+      const open = (events: LineEvents): Line => this.#lines.open(partition, kind, request, events);
+      return retrying(this.#routing, this.#stopped, () => this.#ask(open, kind, remainingMs()) as Promise<Answer>, isFinal);
+    };
+  }
+
+  /** Like `define`, for a request to a certain broker. It is not repeated, because no other broker can answer it. */
+  defineForBrokers<Request, Answer>(kind: string, handle: (request: Request) => Promise<Answer>, timeoutMs: number) {
+    this.define(kind, (_partition, request: Request) => handle(request));
+    return (nodeId: NodeId, request: Request) => this.#ask((events) => this.#lines.openTo(nodeId, kind, request, events), kind, timeoutMs) as Promise<Answer>;
+  }
+
+  #ask(open: (events: LineEvents) => Line, kind: string, timeoutMs: number): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const ended = (why: QuireError): void => {
+        timer.cancel();
+        reject(why);
+      };
+      const line = open({ receive: resolve, ended });
+      const timer = this.#routing.clock.after(timeoutMs, () => {
+        line.close();
+        reject(new QuireError("DEADLINE", `a broker has not answered the request ${kind} within ${Math.round(timeoutMs)} ms; try again`));
+      });
+    });
+  }
+}
+
+const isLasting = (error: QuireError): boolean => error.retry === "never" && error.reason !== "REPLICA_FAILED" && !isMissing(error);

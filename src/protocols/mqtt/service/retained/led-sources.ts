@@ -1,0 +1,79 @@
+import { QuireError } from "../../../../base/errors.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import { metadataNotRead } from "../../../../base/refusals.js";
+import { findState } from "../../../../core/broker/partition/partition-state.js";
+import type { ViewChange } from "../../../../core/cluster/view.js";
+import { MQTT_UNUSED } from "../../state/mappings/mqtt-info.js";
+import { RetainedState } from "../../state/retained/retained-state.js";
+import type { Source } from "../mappings-port.js";
+import { LedSource, type RetainedParts } from "./led-source.js";
+
+/** Keeps a `LedSource` for each source that this broker leads, and for each former source that still has retained messages. */
+export class LedSources {
+  readonly #parts: RetainedParts;
+  readonly #led = new Map<ReplicaSetId, LedSource>();
+  readonly #unwatch: () => void;
+  #examined: readonly Source[] | undefined;
+
+  constructor(parts: RetainedParts) {
+    const { view, mqttBroker } = parts.routing;
+    this.#parts = parts;
+    this.#unwatch = view.watch((change) => this.#update(change));
+    mqttBroker.retained.beforeRemoval = ({ replicaSetId: id }, end) => {
+      if (!this.#isSource(id)) return undefined;
+      const { indexer, store } = this.of(id);
+      const late = (): QuireError => store.notReady(`the records before offset ${end} are still being examined`);
+      return store.local.deadlines.within(store.local.confirmMsMax, late, (resolve, reject) => void indexer.reach(end).then(resolve, reject));
+    };
+  }
+
+  all(): LedSource[] {
+    return [...this.#led.values()].filter(({ store }) => store.isLed);
+  }
+
+  /** @throws QuireError unless this broker serves the partition */
+  of(id: ReplicaSetId): LedSource {
+    const { view, mqttBroker } = this.#parts.routing;
+    if (!view.ready) throw metadataNotRead(view.self);
+    const known = this.#led.get(id);
+    if (known?.store.isLed) return known;
+    const found = view.partitionOf(id);
+    if (found === undefined) throw new QuireError("TOPIC_NOT_FOUND", `broker ${view.self} knows no topic with the replica set ${id}`);
+    const at = { topic: found.topic.name, partition: found.partition.partition };
+    const led = new LedSource(this.#parts, at, mqttBroker.partitions.serving(at).replica);
+    known?.close();
+    this.#led.set(id, led);
+    return led;
+  }
+
+  close(): void {
+    this.#unwatch();
+    for (const led of this.#led.values()) led.close();
+  }
+
+  #isSource(id: ReplicaSetId): boolean {
+    const { view } = this.#parts.routing;
+    const name = view.partitionOf(id)?.topic.name;
+    return view.mqtt.topics.some(({ topic }) => topic === name);
+  }
+
+  /** An object stays for its whole term, because a second one would not take turns with its writes. */
+  #update({ all, leaders }: ViewChange): void {
+    const { view, mqttBroker } = this.#parts.routing;
+    if (view.mqtt === MQTT_UNUSED || !view.ready) return;
+    for (const [id, led] of this.#led) {
+      led.wake();
+      if (led.store.isLed && view.partitionOf(id) !== undefined) continue;
+      led.close();
+      this.#led.delete(id);
+    }
+    const sources = this.#parts.mappings.sources();
+    const ids = all || sources !== this.#examined ? view.topics().flatMap(({ assignments }) => assignments.map(({ replicaSetId }) => replicaSetId)) : leaders;
+    this.#examined = sources;
+    for (const id of ids) {
+      const replica = mqttBroker.replicaOf(id);
+      if (!replica?.serving || replica.failure !== undefined || !mqttBroker.partitions.runs(replica) || view.partitionOf(id) === undefined) continue;
+      if (this.#isSource(id) || (findState(replica, RetainedState)?.table.size ?? 0) > 0) this.of(id);
+    }
+  }
+}

@@ -1,0 +1,195 @@
+import { groupBy } from "../../../../base/algorithms/group-by.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import type { DropReason } from "../../model/losses.js";
+import type { Grant } from "../../model/subscription.js";
+import type { Ledger } from "./ledger.js";
+import { MatchList, type Subscriber, Subscription, Track } from "./match-list.js";
+import type { Matches, Place, StepOf } from "./steps.js";
+
+interface Cursor {
+  readonly subscription: Subscription;
+  readonly track: Track;
+  ordinal: number;
+  offset: number;
+}
+
+export type Taken = Place & { readonly grants: readonly Grant[] };
+
+/** The match lists of a coordinator. */
+export class Backlogs {
+  readonly lists = new Map<string, MatchList>();
+  /** The offset up to which each source is matched. -1 while its leader has not told where to begin. */
+  readonly positions = new Map<ReplicaSetId, number>();
+  /** The tracks of all lists, oldest first. None is empty. */
+  readonly tracks = new Set<Track>();
+  /** The earlier parts of a `match` step. */
+  staged: readonly Matches[] = [];
+  readonly #ledger: Ledger;
+  readonly #changed = new Set<Track>();
+  /** The runs of all tracks. */
+  #runs = 0;
+
+  constructor(ledger: Ledger) {
+    this.#ledger = ledger;
+  }
+
+  listOf(filter: string): MatchList {
+    const list = this.lists.get(filter) ?? new MatchList(filter);
+    this.lists.set(filter, list);
+    return list;
+  }
+
+  /** The subscription begins after the present matches. */
+  subscribe(subscriber: Subscriber, filter: string, grant: Grant): Subscription {
+    const list = this.listOf(filter);
+    const subscription = new Subscription(list, subscriber, grant);
+    list.put(subscription);
+    subscription.skipBacklog();
+    return subscription;
+  }
+
+  unsubscribe(subscription: Subscription, reason: DropReason): void {
+    const { list } = subscription;
+    this.#ledger.drop(reason, subscription.backlog, { filter: list.filter });
+    list.remove(subscription);
+    for (const track of list.tracks) {
+      track.move(subscription, 0);
+      this.#touch(track);
+    }
+    if (list.size > 0) return;
+    this.lists.delete(list.filter);
+    this.#ledger.observer?.listEnded(list.filter);
+  }
+
+  addTrack(track: Track): Track {
+    track.list.tracks = track.list.tracks.concat(track);
+    this.tracks.add(track);
+    this.#runs += track.offsets.runs;
+    return track;
+  }
+
+  /** Returns the subscribers that may take new messages. */
+  match({ source, part, matches, next }: StepOf<"match">): Set<Subscriber> {
+    const woken = new Set<Subscriber>();
+    this.staged = part === 0 ? matches : this.staged.concat(matches);
+    if (next === undefined) return woken;
+    for (const [filter, runs] of this.staged) {
+      const list = this.lists.get(filter);
+      if (list === undefined) continue;
+      const track = list.tracks.find((each) => each.source === source) ?? this.addTrack(new Track(list, source));
+      this.#runs -= track.offsets.runs;
+      for (let at = 0; at < runs.length; at += 2) track.offsets.append(runs[at] as number, runs[at + 1] as number);
+      this.#runs += track.offsets.runs;
+      this.#touch(track);
+      for (const { subscriber } of list.online) woken.add(subscriber);
+    }
+    this.staged = [];
+    this.positions.set(source, next);
+    return woken;
+  }
+
+  /**
+   * Takes the next messages of one subscriber. A message that matches several of its subscriptions is taken once.
+   *
+   * @param turn selects the first source, so that a busy one does not starve the others
+   */
+  take(subscriptions: readonly Subscription[], count: number, turn: number): Taken[] {
+    const sources = count > 0 ? cursorsOf(subscriptions) : [];
+    const taken: Taken[] = [];
+    while (taken.length < count && sources.length > 0) {
+      const at = (turn + taken.length) % sources.length;
+      const next = this.#takeOldest(sources[at] as Cursor[]);
+      if (next === undefined) sources.splice(at, 1);
+      else taken.push(next);
+    }
+    return taken;
+  }
+
+  trim({ source, before }: StepOf<"trim">): void {
+    if (before === undefined) this.positions.delete(source);
+    for (const track of this.tracks)
+      if (track.source === source) this.#discard(track, track.offsets.ordinalOf(before ?? Number.POSITIVE_INFINITY), "retention");
+  }
+
+  /** Removes the offsets that all subscriptions have taken, and applies the limit. It runs after each step, so the order within a step does not matter. */
+  tidy(): void {
+    if (this.#changed.size === 0) return;
+    for (const track of this.#changed) if (track.changes >= track.list.size) this.#removeTaken(track);
+    this.#changed.clear();
+    const { backlogRuns } = this.#ledger.limits;
+    if (this.#runs > backlogRuns) this.#shrink(Math.floor(backlogRuns * 0.9));
+  }
+
+  #takeOldest(cursors: readonly Cursor[]): Taken | undefined {
+    let offset = Number.POSITIVE_INFINITY;
+    for (const cursor of cursors) offset = Math.min(offset, cursor.offset);
+    if (offset === Number.POSITIVE_INFINITY) return undefined;
+    const grants: Grant[] = [];
+    for (const cursor of cursors) {
+      if (cursor.offset !== offset) continue;
+      const { subscription, track } = cursor;
+      grants.push(subscription.grant);
+      cursor.offset = track.offsets.offsetAt(++cursor.ordinal);
+      track.move(subscription, cursor.ordinal);
+      this.#touch(track);
+    }
+    return { source: (cursors[0] as Cursor).track.source, offset, grants };
+  }
+
+  #touch(track: Track): void {
+    track.changes += 1;
+    this.#changed.add(track);
+  }
+
+  #removeTaken(track: Track): void {
+    let slowest = track.offsets.end;
+    for (const subscription of track.list.all) slowest = Math.min(slowest, track.positionOf(subscription));
+    track.changes = 0;
+    this.#removeBefore(track, slowest);
+  }
+
+  /** Cuts the longest tracks down to a common length, so that a short backlog never pays for a long one. */
+  #shrink(runsMax: number): void {
+    for (const track of this.tracks) this.#removeTaken(track);
+    const tracks = [...this.tracks].sort((a, b) => a.offsets.runs - b.offsets.runs);
+    let room = runsMax;
+    for (const [at, track] of tracks.entries()) {
+      const excess = track.offsets.runs - Math.floor(room / (tracks.length - at));
+      if (excess > 0) this.#discard(track, track.offsets.ordinalAfterRuns(excess), "backlog_limit");
+      room -= track.offsets.runs;
+    }
+  }
+
+  #discard(track: Track, before: number, reason: DropReason): void {
+    if (before === track.offsets.first) return;
+    let total = 0;
+    for (const subscription of track.list.all) {
+      const lost = Math.max(0, before - track.positionOf(subscription));
+      subscription.subscriber.lost += lost;
+      total += lost;
+    }
+    this.#ledger.drop(reason, total, { filter: track.list.filter });
+    this.#removeBefore(track, before);
+  }
+
+  #removeBefore(track: Track, ordinal: number): void {
+    const { offsets, positions, list } = track;
+    this.#runs -= offsets.runs;
+    offsets.removeBefore(ordinal);
+    this.#runs += offsets.runs;
+    for (const [subscription, position] of positions ?? []) track.move(subscription, position);
+    if (offsets.runs === 0 && this.tracks.delete(track)) list.tracks = list.tracks.toSpliced(list.tracks.indexOf(track), 1);
+  }
+}
+
+/** Returns the cursors that have a backlog, by source. */
+function cursorsOf(subscriptions: readonly Subscription[]): Cursor[][] {
+  const cursors: Cursor[] = [];
+  for (const subscription of subscriptions) {
+    for (const track of subscription.list.tracks) {
+      const ordinal = track.positionOf(subscription);
+      if (ordinal < track.offsets.end) cursors.push({ subscription, track, ordinal, offset: track.offsets.offsetAt(ordinal) });
+    }
+  }
+  return cursors.length <= 1 ? [cursors] : [...groupBy(cursors, ({ track }) => track.source).values()];
+}

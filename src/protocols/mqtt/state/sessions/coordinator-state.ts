@@ -1,0 +1,35 @@
+import type { Frame } from "../../../../base/records/frame.js";
+import type { ModuleState } from "../../../../core/broker/partition/partition-module.js";
+import { decodeSteps } from "../../../../core/broker/transactions/steps-codec.js";
+import type { Refusal, Step } from "./steps.js";
+import { Tables } from "./tables.js";
+import { decodeTables, encodeTables } from "./tables-snapshot.js";
+
+/** The state of one partition of `$mqtt`. */
+export class CoordinatorState implements ModuleState {
+  /** A snapshot replaces them, which never happens to a leader. */
+  tables = new Tables();
+  /** One for each step of the last applied entry. */
+  results: readonly (Refusal | undefined)[] = [];
+
+  get isEmpty(): boolean {
+    const { ledger, backlogs } = this.tables;
+    return ledger.counts.serial === 0 && backlogs.lists.size === 0 && backlogs.positions.size === 0 && backlogs.staged.length === 0;
+  }
+
+  apply({ body }: Frame): void {
+    this.results = decodeSteps<Step>(body).map((step) => this.tables.apply(step));
+  }
+
+  encode(): Buffer {
+    return encodeTables(this.tables);
+  }
+
+  decode(content: Buffer): void {
+    this.tables = decodeTables(content);
+  }
+
+  clear(): void {
+    this.tables = new Tables();
+  }
+}

@@ -1,0 +1,143 @@
+import { without } from "../../../../base/algorithms/without.js";
+import type { DropReason } from "../../model/losses.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
+import { isShared } from "../../model/names.js";
+import type { Backlogs } from "./backlogs.js";
+import { bytesOf, bytesOfFilter, type Ledger } from "./ledger.js";
+import type { Flight, Refusal, ScanProgress, StepOf } from "./steps.js";
+import { packetIdOf, type StoredSession } from "./stored-session.js";
+
+type Unbound = Omit<Flight, "serial">;
+
+/** A flight with many subscriptions or a long name counts as several. */
+export const weightOf = ({ grants, retainedName = "" }: Unbound): number => 1 + (grants.length >>> 4) + (retainedName.length >>> 6);
+
+/** The subscriptions of sessions, and the way of their messages from the backlog to the acknowledgement. */
+export class Deliveries {
+  readonly #ledger: Ledger;
+  readonly #backlogs: Backlogs;
+
+  constructor(ledger: Ledger, backlogs: Backlogs) {
+    this.#ledger = ledger;
+    this.#backlogs = backlogs;
+  }
+
+  /** A full coordinator leaves out new subscriptions. */
+  subscribe(session: StoredSession, { filters, cut, mappingsVersion = 0, request }: Omit<StepOf<"subscribe">, "kind" | "host" | "seat">): void {
+    const ledger = this.#ledger;
+    if (session.connection !== undefined && request !== undefined) {
+      if (session.connection.lastSubscribe === request) return;
+      session.connection.lastSubscribe = request;
+    }
+    for (const [filter, grant, wantsRetained] of filters) {
+      const known = session.shares?.get(filter) ?? session.subscriptionOf(filter);
+      if (known !== undefined) known.grant = grant;
+      else if (ledger.isFull) continue;
+      else if (isShared(filter)) session.shares = (session.shares ?? new Map()).set(filter, { grant, adopted: 0 });
+      else session.subscriptions = session.subscriptions.concat(this.#backlogs.subscribe(session, filter, grant));
+      if (known === undefined) ledger.counts.bytes += bytesOfFilter(filter);
+      if (wantsRetained && !isShared(filter)) this.setScan(session, filter, { cut, after: "", mappingsVersion });
+    }
+  }
+
+  /** Flights continue, as the standard demands. */
+  unsubscribe(session: StoredSession, filters: readonly string[], reason: DropReason): void {
+    for (const filter of filters) {
+      const subscription = session.subscriptionOf(filter);
+      if (subscription !== undefined || session.shares?.has(filter)) this.#ledger.counts.bytes -= bytesOfFilter(filter);
+      session.shares = without(session.shares, filter);
+      if (subscription === undefined) continue;
+      this.setScan(session, filter, undefined);
+      this.#backlogs.unsubscribe(subscription, reason);
+      session.subscriptions = session.subscriptions.toSpliced(session.subscriptions.indexOf(subscription), 1);
+    }
+    this.fill(session);
+  }
+
+  page(session: StoredSession, { filter, scan: serial, source, found, rest }: StepOf<"page">): Refusal | undefined {
+    const scan = session.scans?.get(filter);
+    if (scan?.serial !== serial) return undefined;
+    if (!hasIdsFor(session, found.length)) return "full";
+    const grants = [session.subscriptionOf(scan.filter)?.grant ?? 0];
+    const retained = found.map(([retainedName, offset]) => ({ source, offset, grants, retainedName }));
+    this.#bind(session, retained);
+    this.setScan(session, scan.filter, rest);
+    this.fill(session);
+    return undefined;
+  }
+
+  adopt(session: StoredSession, { filter, loans }: StepOf<"adopt">): Refusal | undefined {
+    const share = session.shares?.get(filter);
+    if (share === undefined) return "unknown";
+    if (!hasIdsFor(session, loans.length)) return "full";
+    const fresh = loans.filter(({ serial }) => serial > share.adopted);
+    share.adopted = fresh.at(-1)?.serial ?? share.adopted;
+    const adopted = fresh.map(({ source, offset }) => ({ source, offset, grants: [share.grant] }));
+    this.#bind(session, adopted);
+    return undefined;
+  }
+
+  acknowledge(session: StoredSession, { released, finished, lost }: StepOf<"acknowledge">): void {
+    for (const serial of released) {
+      const flight = flightOf(session, serial);
+      if (flight !== undefined) flight.isReleased = true;
+    }
+    for (const serial of lost) if (this.#finish(session, serial)) session.lost += 1;
+    for (const serial of finished) this.#finish(session, serial);
+    this.fill(session);
+  }
+
+  /** Binds the next messages of the backlog. Every replica does so by itself, which saves a commit for each delivery. */
+  fill(session: StoredSession): void {
+    const { connection, subscriptions, flights, scans, lastFlight } = session;
+    if (connection === undefined || scans !== undefined) return;
+    const window = this.#ledger.isCrowded ? 1 : connection.window;
+    this.#bind(session, this.#backlogs.take(subscriptions, window - (flights?.size ?? 0), lastFlight));
+  }
+
+  /** Removes the subscriptions and flights of an offline session. */
+  clear(session: StoredSession, reason: DropReason): void {
+    const filters = session.grants.map(([filter]) => filter);
+    this.unsubscribe(session, filters, reason);
+    const flights = [...(session.flights?.values() ?? [])];
+    this.#ledger.drop(reason, flights.filter(({ isReleased }) => !isReleased).length, { clientId: session.clientId });
+    for (const { serial } of flights) this.#finish(session, serial);
+  }
+
+  #bind(session: StoredSession, messages: readonly Unbound[]): void {
+    if (messages.length === 0) return;
+    const flights = session.flights ?? new Map<number, Flight>();
+    session.flights = flights;
+    const bound = messages.map((message): Flight => {
+      do session.lastFlight += 1;
+      while (flights.has(packetIdOf(session.lastFlight)));
+      const flight = Object.assign(message, { serial: session.lastFlight });
+      flights.set(packetIdOf(flight.serial), flight);
+      this.#ledger.counts.flights += weightOf(flight);
+      return flight;
+    });
+    if (session.connection !== undefined) this.#ledger.observer?.given(session.connection, bound);
+  }
+
+  #finish(session: StoredSession, serial: number): boolean {
+    const flight = flightOf(session, serial);
+    if (flight === undefined) return false;
+    session.flights = without(session.flights, packetIdOf(serial));
+    this.#ledger.counts.flights -= weightOf(flight);
+    return true;
+  }
+
+  /** A scan without sources has ended. */
+  setScan(session: StoredSession, filter: string, progress: ScanProgress | undefined): void {
+    const scan = progress?.cut.length ? { serial: this.#ledger.nextSerial(), filter, ...progress } : undefined;
+    this.#ledger.counts.bytes += bytesOf(scan) - bytesOf(session.scans?.get(filter));
+    session.scans = scan === undefined ? without(session.scans, filter) : (session.scans ?? new Map()).set(filter, scan);
+  }
+}
+
+const hasIdsFor = ({ flights }: StoredSession, count: number): boolean => (flights?.size ?? 0) + count <= mqttLimits.storedPacketIdMax;
+
+function flightOf({ flights }: StoredSession, serial: number): Flight | undefined {
+  const flight = flights?.get(packetIdOf(serial));
+  return flight?.serial === serial ? flight : undefined;
+}

@@ -1,0 +1,150 @@
+import { without } from "../../../../base/algorithms/without.js";
+import type { DropReason } from "../../model/losses.js";
+import type { Deliveries } from "./deliveries.js";
+import { bytesOf, type Ledger, type SeatEnd } from "./ledger.js";
+import type { Outbox } from "./outbox.js";
+import { Seats } from "./seats.js";
+import type { Refusal, StepOf, Will } from "./steps.js";
+import { type Connection, StoredSession } from "./stored-session.js";
+
+/** The lives of the sessions of a coordinator: connections, wills, expiry, and incoming messages with QoS 2. */
+export class SessionTable {
+  readonly byClientId = new Map<string, StoredSession>();
+  readonly seats = new Seats<StoredSession>();
+  readonly #ledger: Ledger;
+  readonly #deliveries: Deliveries;
+  readonly #outbox: Outbox;
+
+  constructor(ledger: Ledger, deliveries: Deliveries, outbox: Outbox) {
+    this.#ledger = ledger;
+    this.#deliveries = deliveries;
+    this.#outbox = outbox;
+  }
+
+  connect(step: StepOf<"connect">): Refusal | undefined {
+    const { host, seat, clientId, user, cleanStart, expiryMs, window, will } = step;
+    const ledger = this.#ledger;
+    if (this.seats.get(step) !== undefined) return undefined;
+    this.expire(clientId);
+    const former = this.byClientId.get(clientId);
+    if (former?.isOpenTo(user) === false) return "other user";
+    // A full coordinator still takes known devices and sessions that end with their connection, until these have doubled its size.
+    if (former === undefined && expiryMs > 0 ? ledger.isFull : ledger.counts.bytes + ledger.counts.outboxBytes > 2 * ledger.limits.sessionBytes) return "full";
+    const owesWill = former?.will !== undefined && (former.isOnline || !cleanStart);
+    // A host that works has ended the former connection by now, and has sent its will. A client that returns from a failed host has never been gone.
+    if (former !== undefined) this.#unseat(former, "taken over", false);
+    if (cleanStart) this.delete(clientId);
+
+    const epoch = ledger.nextSerial();
+    const isPresent = this.byClientId.has(clientId);
+    const session = this.byClientId.get(clientId) ?? this.create(clientId, epoch);
+    session.user = user;
+    session.expiryMs = expiryMs;
+    this.#setWill(session, will);
+    for (const subscription of session.subscriptions) if (subscription.isResting) subscription.skipBacklog();
+    this.#setConnection(session, { host, seat, epoch, window, isPresent, owesWill, repeatsThrough: session.lastFlight });
+    this.#deliveries.fill(session);
+    return undefined;
+  }
+
+  create(clientId: string, serial: number): StoredSession {
+    const session = new StoredSession(clientId, serial);
+    this.byClientId.set(clientId, session);
+    this.#ledger.counts.bytes += bytesOf(clientId);
+    return session;
+  }
+
+  disconnect(session: StoredSession, will: boolean | "if owed", expiryMs = session.expiryMs): void {
+    const sendsWill = will === "if owed" ? session.connection?.owesWill : will;
+    this.#setConnection(session, undefined);
+    session.expiryMs = expiryMs;
+    if (!sendsWill) this.#setWill(session, undefined);
+    if (session.will?.delayMs === 0) this.#sendWill(session);
+    if (expiryMs === 0) this.#end(session, "session_ended");
+    else this.#ledger.observer?.due(session.dueMs);
+  }
+
+  abandon(host: string): void {
+    for (const [, session] of this.seats.ofHost(host)) this.#unseat(session, "abandoned", true);
+  }
+
+  expire(clientId: string): void {
+    const session = this.byClientId.get(clientId);
+    const { earliestMs } = this.#ledger.time;
+    if (session === undefined) return;
+    if (session.endMs <= earliestMs) return this.#end(session, "session_expired");
+    if (session.dueMs <= earliestMs) this.#sendWill(session);
+  }
+
+  delete(clientId: string): Refusal | undefined {
+    const session = this.byClientId.get(clientId);
+    if (session === undefined) return "unknown";
+    this.#unseat(session, "deleted", true);
+    if (this.byClientId.has(clientId)) this.#end(session, "session_ended");
+    return undefined;
+  }
+
+  /** The id and the message are stored in one step, so a repeated PUBLISH is recognised exactly if its message will be appended. */
+  receive(session: StoredSession, { packetId, parcel }: StepOf<"receive">): Refusal | undefined {
+    const { counts, limits } = this.#ledger;
+    const connection = session.connection as Connection;
+    if (session.received?.has(packetId)) return undefined;
+    const hasTooManyIds = counts.receivedIds >= limits.receivedIds && (session.received?.size ?? 0) >= limits.receivedIdsWhenShort;
+    if (counts.outboxBytes >= limits.outboxBytes || hasTooManyIds) connection.isRefused = true;
+    if (connection.isRefused) return "full";
+    session.received = (session.received ?? new Map()).set(packetId, this.#outbox.add(parcel, session.clientId, packetId));
+    counts.receivedIds += 1;
+    return undefined;
+  }
+
+  release(session: StoredSession, packetId: number): Refusal | undefined {
+    if (!session.received?.has(packetId)) return "unknown";
+    session.received = without(session.received, packetId);
+    this.#ledger.counts.receivedIds -= 1;
+    return undefined;
+  }
+
+  /** A refused message frees its id, so that its repetition is not acknowledged. */
+  shipped(step: StepOf<"shipped">): void {
+    const parcels = this.#outbox.shipped(step);
+    if (step.failure === undefined) return;
+    for (const { clientId, packetId, serial, name } of parcels) {
+      const session = this.byClientId.get(clientId);
+      if (session?.received?.get(packetId) === serial) this.release(session, packetId);
+      if (packetId === 0) this.#ledger.drop(step.failure, 1, { clientId, name });
+    }
+  }
+
+  #unseat(session: StoredSession, why: SeatEnd, sendsWill: boolean): void {
+    if (session.connection === undefined) return;
+    this.#ledger.observer?.unseated(session.connection, why);
+    this.disconnect(session, sendsWill);
+  }
+
+  #setConnection(session: StoredSession, connection: Connection | undefined): void {
+    if (session.connection !== undefined) this.seats.delete(session.connection);
+    if (connection !== undefined) this.seats.add(connection, session);
+    session.connection = connection;
+    session.sinceMs = this.#ledger.time.latestMs;
+    for (const subscription of session.subscriptions) subscription.list.put(subscription);
+  }
+
+  #setWill(session: StoredSession, will: Will | undefined): void {
+    this.#ledger.counts.bytes += bytesOf(will) - bytesOf(session.will);
+    session.will = will;
+  }
+
+  #sendWill(session: StoredSession): void {
+    if (session.will !== undefined) this.#outbox.add(session.will, session.clientId, 0);
+    this.#setWill(session, undefined);
+  }
+
+  #end(session: StoredSession, reason: DropReason): void {
+    const { counts } = this.#ledger;
+    this.#sendWill(session);
+    this.#deliveries.clear(session, reason);
+    this.byClientId.delete(session.clientId);
+    counts.bytes -= bytesOf(session.clientId);
+    counts.receivedIds -= session.received?.size ?? 0;
+  }
+}

@@ -1,0 +1,161 @@
+/** The steps in the log of a coordinator. They are stored and sent as JSON. */
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import type { Grant } from "../../model/subscription.js";
+import type { RestoreStep } from "./backup/restore-steps.js";
+
+/** A record in a source. */
+export interface Place {
+  readonly source: ReplicaSetId;
+  readonly offset: number;
+}
+
+/** An offset for each of some sources. */
+export type Cut = readonly (readonly [source: ReplicaSetId, offset: number])[];
+
+/** The attachment of a session or a member to a connection. A step whose seat has ended has no effect, which fences a replaced connection. */
+export interface SeatId {
+  /** Identifies one run of a broker: its node id, a colon and a random part. */
+  readonly host: string;
+  /** Never reused by its host. */
+  readonly seat: number;
+}
+
+/** A message that the coordinator has to append. */
+export interface Parcel {
+  readonly name: string;
+  /** A `Records` message with one record, in base64. */
+  readonly record: string;
+  /** The `Author` whose permission is checked when a will is sent. */
+  readonly caller?: unknown;
+}
+
+export interface Will extends Parcel {
+  readonly delayMs: number;
+}
+
+/** A message that is bound to a packet id. */
+export interface Flight extends Place {
+  /** Rises with each flight of a session, and determines the packet id. Steps name it, because a repeated step could meet the next use of an id. */
+  readonly serial: number;
+  /** One for each matching subscription. */
+  readonly grants: readonly Grant[];
+  /** Set for a retained message, which outlives its offset. */
+  readonly retainedName?: string;
+  /** Set once PUBREC has arrived. Only PUBREL is repeated from then on. */
+  isReleased?: true;
+}
+
+/** A message that a shared group has given to a member. */
+export interface Loan extends Place {
+  /** Rises with each loan of a coordinator. */
+  readonly serial: number;
+  /** Set before a message with QoS 0 or 2 is sent. No other member gets it from then on. */
+  isClaimed?: true;
+}
+
+/** The retained messages that a new subscription is still owed. */
+export interface Scan {
+  /** Changes with each page, so that a repeated step has no effect. */
+  readonly serial: number;
+  readonly filter: string;
+  /** The sources that are left, with the offsets at which the subscription begins. */
+  readonly cut: Cut;
+  /** The progress in the first source. */
+  readonly after: string;
+  /** The mappings by which the sources were chosen. */
+  readonly mappingsVersion: number;
+}
+
+export type ScanProgress = Pick<Scan, "cut" | "after" | "mappingsVersion">;
+
+export type Subscribing = readonly [filter: string, grant: Grant, wantsRetained: boolean];
+
+/** The steps that a host asks for. Repeating the unanswered ones in their order does no harm. */
+export type SeatRequest =
+  | {
+      readonly kind: "connect";
+      readonly clientId: string;
+      readonly user: string;
+      readonly cleanStart: boolean;
+      readonly expiryMs: number;
+      readonly window: number;
+      readonly will?: Will | undefined;
+      /** The latest cluster time at which the host has got the CONNECT. Only the leader reads it. */
+      readonly arrivedMs?: number;
+    }
+  /** `if owed` is for a connection without a CONNACK. Its will is sent only in place of one that it has cancelled. */
+  | { readonly kind: "disconnect"; readonly sendsWill: boolean | "if owed"; readonly expiryMs?: number | undefined }
+  /** The leader replaces the host's cut with its own, which is not earlier, and adds the id of the request. */
+  | { readonly kind: "subscribe"; readonly filters: readonly Subscribing[]; readonly cut: Cut; readonly mappingsVersion?: number; readonly request?: number }
+  | { readonly kind: "unsubscribe"; readonly filters: readonly string[] }
+  /** Binds a page of retained messages. */
+  | {
+      readonly kind: "page";
+      readonly filter: string;
+      readonly scan: number;
+      readonly source: ReplicaSetId;
+      readonly found: readonly (readonly [name: string, offset: number])[];
+      readonly rest: ScanProgress;
+    }
+  /** The serials of flights. */
+  | { readonly kind: "acknowledge"; readonly released: readonly number[]; readonly finished: readonly number[]; readonly lost: readonly number[] }
+  /** An incoming PUBLISH with QoS 2, and its PUBREL. */
+  | { readonly kind: "receive"; readonly packetId: number; readonly parcel: Parcel }
+  | { readonly kind: "release"; readonly packetId: number }
+  /** Moves claimed loans into the member's session. */
+  | { readonly kind: "adopt"; readonly filter: string; readonly loans: readonly Loan[] }
+  | ({ readonly kind: "join"; readonly isStored: boolean; readonly window: number; readonly cut: Cut } & Membership)
+  | { readonly kind: "claim" | "settle"; readonly loans: readonly number[] }
+  /** A member that `stays` keeps its group alive, and its claimed loans. */
+  | { readonly kind: "leave"; readonly stays: boolean };
+
+/** A session in a shared group. The two numbers come from the session's coordinator. */
+export interface Membership {
+  readonly filter: string;
+  readonly clientId: string;
+  /** The epoch in which the session began. */
+  readonly session: number;
+  /** The epoch of the connection that has joined last. */
+  readonly epoch: number;
+}
+
+/** The offsets that match a filter: the first offset and the length of each run. */
+export type Matches = readonly [filter: string, runs: readonly number[]];
+
+/** The parcels that are being appended to one source. Each shipment is the first batch of a new epoch, so the partition recognises a repetition. */
+export interface Shipment {
+  readonly source: ReplicaSetId;
+  readonly parcels: readonly number[];
+  readonly producerId: number;
+  readonly epoch: number;
+}
+
+/** The steps that the leader takes by itself. */
+export type LeaderStep =
+  /** The first step of each entry, with the bounds of the cluster time. */
+  | { readonly kind: "time"; readonly earliestMs: number; readonly latestMs: number }
+  /** Has no effect. Its commit proves that the leader's state is current. */
+  | { readonly kind: "confirm" }
+  /** Matches that are too many for one entry have several parts. They take effect with the last one, which has `next`. */
+  | { readonly kind: "match"; readonly source: ReplicaSetId; readonly part: number; readonly matches: readonly Matches[]; readonly next?: number }
+  /** A source has lost its records before an offset. Without one, the source is deleted. */
+  | { readonly kind: "trim"; readonly source: ReplicaSetId; readonly before?: number | undefined }
+  /** Sends the wills and ends the sessions that are due. */
+  | { readonly kind: "expire"; readonly clientIds: readonly string[] }
+  /** Ends the seats of a host that has been silent for the grace period. */
+  | { readonly kind: "abandon"; readonly host: string }
+  /** Ends a session for an administrator. */
+  | { readonly kind: "delete"; readonly clientId: string }
+  /** Removes an offline member whose session no longer has the subscription. */
+  | ({ readonly kind: "expel" } & Membership)
+  | RestoreStep
+  | ({ readonly kind: "ship" } & Shipment)
+  /** Removes parcels from the outbox, and ends the shipment to `source`. */
+  | { readonly kind: "shipped"; readonly source?: ReplicaSetId; readonly parcels: readonly number[]; readonly failure?: "denied" | "refused" };
+
+export type SeatStep = SeatRequest & SeatId;
+export type Step = SeatStep | LeaderStep;
+export type StepOf<Kind extends Step["kind"]> = Step & { readonly kind: Kind };
+
+/** Why a step has had no effect. */
+export type Refusal = "no seat" | "other user" | "full" | "unknown" | "in use";

@@ -1,0 +1,90 @@
+import { mqttLimits } from "../../model/mqtt-limits.js";
+import type { Grant } from "../../model/subscription.js";
+import type { Subscriber, Subscription } from "./match-list.js";
+import type { Flight, Scan, SeatId, Will } from "./steps.js";
+
+export interface Connection extends SeatId {
+  readonly epoch: number;
+  /** The number of flights that the backlog may fill. */
+  readonly window: number;
+  /** Whether the session existed before. */
+  readonly isPresent: boolean;
+  /** An earlier connection may have sent the flights up to this serial. */
+  readonly repeatsThrough: number;
+  /** Whether the connection has cancelled the will of an earlier one. */
+  readonly owesWill: boolean;
+  /** Set after a refused message, which later ones must not overtake. */
+  isRefused?: true;
+  /** The id of the last `subscribe` request. Its repetition has a later cut, whose retained messages would precede older ones of the backlog. */
+  lastSubscribe?: number;
+}
+
+/** A shared subscription. Its group is at the coordinator of its filter. */
+export interface Share {
+  grant: Grant;
+  /** The serial of the last adopted loan. */
+  adopted: number;
+}
+
+const NO_SUBSCRIPTIONS: readonly Subscription[] = [];
+
+export const packetIdOf = (serial: number): number => ((serial - 1) % mqttLimits.storedPacketIdMax) + 1;
+
+/** A session at its coordinator. Collections are undefined while they are empty, because a broker may have a million sessions. */
+export class StoredSession implements Subscriber {
+  readonly clientId: string;
+  /** The epoch in which the session began. */
+  readonly serial: number;
+  /** Empty for a client without a login. */
+  user = "";
+  /** 0 for a session that ends with its connection. */
+  expiryMs = 0;
+  /** When the last connection began or ended. */
+  sinceMs = 0;
+  lost = 0;
+  lastFlight = 0;
+  connection: Connection | undefined;
+  will: Will | undefined;
+  subscriptions = NO_SUBSCRIPTIONS;
+  shares: Map<string, Share> | undefined;
+  /** By packet id, in the order of their serials. */
+  flights: Map<number, Flight> | undefined;
+  /** The serials of the parcels that wait for PUBREL, by packet id. */
+  received: Map<number, number> | undefined;
+  /** By filter. The backlog waits for them, because a retained message must not follow a newer one. */
+  scans: Map<string, Scan> | undefined;
+
+  constructor(clientId: string, serial: number) {
+    this.clientId = clientId;
+    this.serial = serial;
+  }
+
+  get isOnline(): boolean {
+    return this.connection !== undefined;
+  }
+
+  get endMs(): number {
+    return this.isOnline ? Number.POSITIVE_INFINITY : this.sinceMs + this.expiryMs;
+  }
+
+  /** When the will must be sent or the session ends. */
+  get dueMs(): number {
+    return this.isOnline || this.will === undefined ? this.endMs : Math.min(this.endMs, this.sinceMs + this.will.delayMs);
+  }
+
+  /** All subscriptions, also the shared ones. */
+  get grants(): [filter: string, grant: Grant][] {
+    const grants = this.subscriptions.map(({ list, grant }): [string, Grant] => [list.filter, grant]);
+    for (const [filter, { grant }] of this.shares ?? []) grants.push([filter, grant]);
+    return grants;
+  }
+
+  /** Anybody may take a session that has no user, so that a fleet can begin to log in. */
+  isOpenTo(user: string): boolean {
+    return this.user === "" || this.user === user;
+  }
+
+  subscriptionOf(filter: string): Subscription | undefined {
+    return this.subscriptions.find(({ list }) => list.filter === filter);
+  }
+}

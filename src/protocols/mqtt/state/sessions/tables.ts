@@ -1,0 +1,104 @@
+import { unreachable } from "../../../../base/assert.js";
+import { Backlogs } from "./backlogs.js";
+import { Restores } from "./backup/restores.js";
+import { Deliveries } from "./deliveries.js";
+import { Ledger } from "./ledger.js";
+import { Outbox } from "./outbox.js";
+import { SessionTable } from "./session-table.js";
+import { type Member, SharedGroup, SharedGroups } from "./shared-groups.js";
+import type { LeaderStep, Refusal, SeatStep, Step } from "./steps.js";
+import type { StoredSession } from "./stored-session.js";
+
+/** The parts of a coordinator's state, and the part that applies each step. */
+export class Tables {
+  readonly ledger = new Ledger();
+  readonly backlogs = new Backlogs(this.ledger);
+  readonly outbox = new Outbox(this.ledger);
+  readonly deliveries = new Deliveries(this.ledger, this.backlogs);
+  readonly sessions = new SessionTable(this.ledger, this.deliveries, this.outbox);
+  readonly groups = new SharedGroups(this.ledger, this.backlogs);
+  readonly restores: Restores = new Restores(this);
+
+  apply(step: Step): Refusal | undefined {
+    const { ledger } = this;
+    ledger.isCrowded = ledger.counts.flights >= ledger.limits.flights;
+    const refusal = "seat" in step ? this.#applyOfSeat(step) : this.#applyOfLeader(step);
+    this.backlogs.tidy();
+    return refusal;
+  }
+
+  #applyOfSeat(step: SeatStep): Refusal | undefined {
+    const { sessions, deliveries, groups } = this;
+    if (step.kind === "connect") return sessions.connect(step);
+    if (step.kind === "join") return groups.join(step);
+    const isOfMember = step.kind === "claim" || step.kind === "settle" || step.kind === "leave";
+    const holder = (isOfMember ? groups : sessions).seats.get(step);
+    if (holder === undefined) return "no seat";
+    const [session, member] = [holder as StoredSession, holder as Member];
+    switch (step.kind) {
+      case "disconnect":
+        return void sessions.disconnect(session, step.sendsWill, step.expiryMs);
+      case "receive":
+        return sessions.receive(session, step);
+      case "release":
+        return sessions.release(session, step.packetId);
+      case "subscribe":
+        return void deliveries.subscribe(session, step);
+      case "unsubscribe":
+        return void deliveries.unsubscribe(session, step.filters, "session_ended");
+      case "page":
+        return deliveries.page(session, step);
+      case "adopt":
+        return deliveries.adopt(session, step);
+      case "acknowledge":
+        return void deliveries.acknowledge(session, step);
+      case "claim":
+        return void groups.claim(member, step.loans);
+      case "settle":
+        return void groups.settle(member, step.loans);
+      case "leave":
+        return void groups.leave(member, step.stays);
+      default:
+        return unreachable(step);
+    }
+  }
+
+  #applyOfLeader(step: LeaderStep): Refusal | undefined {
+    const { ledger, backlogs, outbox, sessions, deliveries, groups } = this;
+    switch (step.kind) {
+      case "time":
+        ledger.time = step;
+        return void this.restores.expire();
+      case "confirm":
+        return undefined;
+      case "match":
+        for (const subscriber of backlogs.match(step)) {
+          if (subscriber instanceof SharedGroup) groups.lend(subscriber);
+          else deliveries.fill(subscriber as StoredSession);
+        }
+        return undefined;
+      case "trim":
+        return void backlogs.trim(step);
+      case "expire":
+        for (const clientId of step.clientIds) sessions.expire(clientId);
+        return undefined;
+      case "abandon":
+        sessions.abandon(step.host);
+        return void groups.abandon(step.host);
+      case "delete":
+        return sessions.delete(step.clientId);
+      case "expel":
+        return void groups.expel(step);
+      case "stage":
+        return this.restores.stage(step);
+      case "restore":
+        return this.restores.restore(step);
+      case "ship":
+        return void outbox.ship(step);
+      case "shipped":
+        return void sessions.shipped(step);
+      default:
+        return unreachable(step);
+    }
+  }
+}

@@ -1,0 +1,77 @@
+/** Saves MQTT's mappings, retained messages and sessions. They are progress, so this precedes the capture of the partitions. */
+import { QuireError } from "../../../../base/errors.js";
+import { EXACT_COPIES_LEVEL } from "../../../../base/feature-level.js";
+import { KIB } from "../../../../base/limits.js";
+import { MQTT_PARTITIONS } from "../../../../base/topics/coordinator-topic.js";
+import type { BackupCalls, BackupPartition } from "../../../../client/backup/backup-calls.js";
+import type { Quire } from "../../../../client/index.js";
+import { placesOf } from "../../../../tools/backup/capture.js";
+import { forEachLimited } from "../../../../tools/backup/for-each-limited.js";
+import { type CoordinatorBackup, type MqttBackup, mqttKey, type RetainedBackup, type SavedFile } from "../../../../tools/backup/manifest.js";
+import type { CopyRun } from "../../../../tools/backup/partition-copy.js";
+import { saveFile } from "../../../../tools/backup/save-file.js";
+
+type Run = CopyRun & { readonly calls: BackupCalls };
+
+const FILE_BYTES = 512 * KIB;
+const EXPORTS_AT_ONCE = 4;
+const EXPORTS_MAX = 5;
+
+/** Returns undefined if no wanted topic holds MQTT messages. */
+export async function captureMqtt(quire: Quire, run: Run, isWanted: (topic: string) => boolean): Promise<MqttBackup | undefined> {
+  const { version, topics: all } = await run.calls.mqtt.sources();
+  const sources = all.filter(({ topic }) => isWanted(topic));
+  if (sources.length === 0) return undefined;
+  const table = await quire.mqtt().mappings().catch(undefinedIfDenied);
+  if (table === undefined)
+    return void run.warnings.add("MQTT's mappings, retained messages and sessions are not saved, because the user may not describe the cluster");
+  const topics = new Map(sources.map(({ topicId, firstOffsets }) => [topicId, { topicId, firstOffsets, retained: [] as RetainedBackup[] }]));
+  const places = (await run.calls.topics()).filter(({ topicId }) => topics.has(topicId)).flatMap(placesOf);
+  await forEachLimited(places, EXPORTS_AT_ONCE, async (place) => {
+    const retained = topics.get(place.topicId)?.retained ?? [];
+    retained[place.partition] = await saveRetained(run, place);
+  });
+  const coordinators: CoordinatorBackup[] = [];
+  // One at a time, because each export occupies its leader for a moment.
+  while (coordinators.length < MQTT_PARTITIONS) coordinators.push(await saveSessions(run, coordinators.length));
+  return { ...table, version, topics: [...topics.values()], coordinators, ...(run.calls.featureLevel >= EXACT_COPIES_LEVEL && { hasCurrentScans: true }) };
+}
+
+function undefinedIfDenied(thrown: unknown): undefined {
+  if (!(thrown instanceof QuireError && thrown.reason === "PERMISSION_DENIED")) throw thrown;
+}
+
+async function saveRetained(run: Run, place: BackupPartition): Promise<RetainedBackup> {
+  const [before] = (await run.calls.capture([place])).partitions;
+  const files: SavedFile[] = [];
+  const parts: Buffer[] = [];
+  let [messages, bytes] = [0, 0];
+  for (let after: string | undefined = ""; after !== undefined; ) {
+    run.signal.throwIfAborted();
+    const { records, recordCount, hasMore, next } = await run.calls.mqtt.exportRetained({ topic: place.topic, partition: place.partition, after });
+    after = hasMore ? next : undefined;
+    parts.push(records);
+    messages += recordCount;
+    bytes += records.length;
+    if (bytes === 0 || (hasMore && bytes < FILE_BYTES)) continue;
+    files.push(await saveFile(run, mqttKey, Buffer.concat(parts.splice(0))));
+    bytes = 0;
+  }
+  return { offset: before?.open[0]?.from ?? before?.endOffset ?? 0, messages, files };
+}
+
+async function saveSessions(run: Run, coordinator: number, attempt = 1): Promise<CoordinatorBackup> {
+  const files: SavedFile[] = [];
+  try {
+    for (let pageToken = ""; ; ) {
+      run.signal.throwIfAborted();
+      const { page, nextPageToken, sessions, topicIds } = await run.calls.mqtt.exportSessions({ coordinator, pageToken });
+      if (page !== "") files.push(await saveFile(run, mqttKey, Buffer.from(page)));
+      if (nextPageToken === "") return { sessions, topicIds: files.length > 0 ? topicIds : [], files };
+      pageToken = nextPageToken;
+    }
+  } catch (thrown) {
+    if (attempt === EXPORTS_MAX || !(thrown instanceof QuireError && thrown.reason === "PRECONDITION_FAILED")) throw thrown;
+    return await saveSessions(run, coordinator, attempt + 1);
+  }
+}

@@ -1,0 +1,94 @@
+/** Carries out an `MqttPlan` after the records are restored. Every step can be repeated. */
+
+import { EXACT_COPIES_LEVEL } from "../../../../base/feature-level.js";
+import type { Quire } from "../../../../client/index.js";
+import type { Destination } from "../../../../tools/backup/destination.js";
+import { forEachLimited } from "../../../../tools/backup/for-each-limited.js";
+import { chainName, mqttKey, type SavedFile } from "../../../../tools/backup/manifest.js";
+import { addMilestone, Milestone } from "../../../../tools/backup/milestones.js";
+import type { MqttBackupCalls } from "../../client/mqtt-backup-calls.js";
+import { type MqttPlan, sessionOrigin } from "./plan-mqtt.js";
+import { retainedCuts } from "./retained-cuts.js";
+
+interface Run {
+  readonly calls: MqttBackupCalls;
+  readonly signal: AbortSignal;
+  read(file: SavedFile): Promise<Buffer>;
+}
+
+const CALLS_AT_ONCE = 4;
+
+/** @returns warnings */
+export async function restoreMqtt(quire: Quire, destination: Destination, plan: MqttPlan, signal: AbortSignal): Promise<string[]> {
+  const read = (file: SavedFile): Promise<Buffer> => {
+    signal.throwIfAborted();
+    return destination.content(mqttKey(file), file);
+  };
+  const run = { calls: (await quire.backupCalls()).mqtt, signal, read };
+  const warnings: string[] = [];
+  if (plan.table !== undefined) await quire.mqtt().setMappings(plan.table, { signal });
+  for (const topic of plan.retained) {
+    const skipped = await restoreRetained(run, topic);
+    if (skipped > 0) warnings.push(`retained messages of ${topic.name} (${skipped}) are left out, because their names are mapped to other topics`);
+    else await addMilestone(quire, [topic], Milestone.mqtt, signal);
+  }
+  const cuts = await retainedCuts(plan.coordinators.values(), read);
+  const isExact = plan.hasCurrentScans && (await quire.backupCalls()).featureLevel >= EXACT_COPIES_LEVEL;
+  if (isExact) await restoreOffsets(run, plan, cuts);
+  if (cuts.size > 0 && !(isExact && plan.hasSameMappings)) {
+    const cause = isExact ? "the cluster maps names to other partitions" : `the saved cluster or this one lacks feature level ${EXACT_COPIES_LEVEL}`;
+    warnings.push(`MQTT sessions that were waiting for retained messages may get them more than once, because ${cause}`);
+  }
+  const lost = await restoreSessions(run, plan, await sessionOrigin(quire, plan.topics));
+  if (lost > 0) warnings.push(`MQTT subscribers lose the waiting messages (${lost}) whose records are not restored`);
+  return warnings;
+}
+
+/** All saved messages precede the later records, because a name's record can be in any partition. Returns the number of skipped messages. */
+async function restoreRetained({ calls, signal, read }: Run, { name: topic, source, retained, firstOffsets }: MqttPlan["retained"][number]): Promise<number> {
+  let total = 0;
+  await forEachLimited(retained.entries(), CALLS_AT_ONCE, async ([partition, { files }]) => {
+    for (const file of files) {
+      const { skipped } = await calls.restoreRetained({ topic, partition, records: await read(file) });
+      total += skipped;
+    }
+  });
+  await forEachLimited(source.partitions.entries(), CALLS_AT_ONCE, async ([partition, { endOffset: to }]) => {
+    for (let from = Math.max(retained[partition]?.offset ?? 0, firstOffsets[partition] ?? 0); from < to; ) {
+      signal.throwIfAborted();
+      from = (await calls.restoreRetained({ topic, partition, replay: { from, to } })).nextOffset;
+    }
+  });
+  return total;
+}
+
+/** Without its offset, a retained message counts as older than every subscription, even if it is in the subscription's backlog. */
+async function restoreOffsets({ calls, signal }: Run, { topics }: MqttPlan, cuts: ReadonlyMap<string, number>): Promise<void> {
+  for (const { name: topic, source } of topics) {
+    await forEachLimited(source.partitions.entries(), CALLS_AT_ONCE, async ([partition, { endOffset: to }]) => {
+      for (let from = cuts.get(chainName(source.topicId, partition)) ?? to; from < to; ) {
+        signal.throwIfAborted();
+        from = (await calls.restoreRetained({ topic, partition, replay: { from, to }, onlyOffsets: true })).nextOffset;
+      }
+    });
+  }
+}
+
+/** All pages are staged first. A shared group would otherwise expel the members whose sessions have not arrived. Returns the number of lost messages. */
+async function restoreSessions({ calls, signal, read }: Run, plan: MqttPlan, origin: string): Promise<number> {
+  await forEachLimited(plan.coordinators, CALLS_AT_ONCE, async ([coordinator, { files }]) => {
+    for (const [number, file] of files.entries()) await calls.stageSessions({ coordinator, origin, number, page: String(await read(file)) });
+  });
+  // An older scan may have passed the present home of a moved message. It must take the mappings as changed, and search again.
+  const hasSameMappings = plan.hasSameMappings && plan.hasCurrentScans;
+  let lost = 0;
+  // One at a time, because each import occupies its replicas for a moment.
+  for (const [coordinator, { files, topicIds }] of plan.coordinators) {
+    signal.throwIfAborted();
+    const topics = plan.topics
+      .filter(({ source }) => topicIds.includes(source.topicId))
+      .map(({ name, source }) => ({ savedTopicId: source.topicId, topic: name, endOffsets: source.partitions.map(({ endOffset }) => endOffset) }));
+    lost += (await calls.restoreSessions({ coordinator, origin, pages: files.length, topics, hasSameMappings })).lost;
+  }
+  return lost;
+}

@@ -1,0 +1,86 @@
+/** The commands that show and change the mappings of MQTT names. */
+
+import { printable } from "../../../../base/text/fit-text.js";
+import { command } from "../../../../cli/command-line/command.js";
+import { type ConnectionArgs, connectionOptions, withQuire } from "../../../../cli/options/connection.js";
+import { jsonOption } from "../../../../cli/options/shared-options.js";
+import { print, printJson, printMessage, table } from "../../../../cli/output/print.js";
+import type { ChangedMqttMappings, MqttAdmin, MqttMappings, Quire } from "../../../../client/index.js";
+import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.js";
+
+const common = { ...jsonOption, ...connectionOptions };
+const filter = { type: "string", demandOption: true, describe: "MQTT topic filter, with + and # as wildcards" } as const;
+
+const MOVED = `The affected names have moved.
+Earlier records stay where they are, so subscribers may get them after newer ones.
+Services that write to these names must use the new topic within ${mappingLimits.overlapMs / 60_000} minutes.`;
+
+const COMPACTED = "The topic is compacted: a subscriber that is away for longer than its compaction lag gets only the last message of each name.";
+
+const mappingsTable = ({ mappings, defaultPartitions }: MqttMappings): string =>
+  table(
+    ["POSITION", "FILTER", "TOPIC", "PARTITIONS"],
+    [
+      ...mappings.map(({ filter, topic, partitions }, at) => [String(at + 1), printable(filter), topic, String(partitions)]),
+      ["–", "(other names)", DEFAULT_MQTT_TOPIC, String(defaultPartitions || "–")],
+    ],
+  );
+
+async function change(args: ConnectionArgs & { readonly json: boolean }, run: (mqtt: MqttAdmin, quire: Quire) => Promise<ChangedMqttMappings>): Promise<void> {
+  const { before, after } = await withQuire(args, async (quire) => ({ before: await quire.mqtt().mappings(), after: await run(quire.mqtt(), quire) }));
+  if (args.json) return printJson(after);
+  print(`${mappingsTable(after)}\n\n${after.version === before.version ? "Nothing has changed." : MOVED}`);
+  if (after.isMovingRetained) print("Retained messages are still moving. Do not delete their former topic yet.");
+  else if (after.version !== before.version) print("Retained messages are in their new topics.");
+}
+
+export const mqttMappingsCommand = command({
+  usage: "mqtt mappings",
+  summary: "Show which topics hold the messages of which names",
+  options: { name: { type: "string", requiresArg: true, describe: "Show only where the messages of this name go" }, ...common },
+  examples: [["$0 mqtt mappings --name sensors/7/heat", "its topic and partition; the first matching filter wins"]],
+  async run({ name, ...args }) {
+    if (name === undefined) {
+      const mappings = await withQuire(args, (quire) => quire.mqtt().mappings());
+      return args.json ? printJson(mappings) : print(mappingsTable(mappings));
+    }
+    const place = await withQuire(args, (quire) => quire.mqtt().locate(name));
+    if (args.json) return printJson({ name, ...place });
+    print(printable(`${name} goes to partition ${place.partition} of topic ${place.topic}, because it matches ${place.filter ?? "no mapping"}.`));
+  },
+});
+
+export const mqttMapCommand = command({
+  usage: "mqtt map <filter> <topic>",
+  summary: "Send the messages of matching names to a topic",
+  positionals: { filter, topic: { type: "string", demandOption: true, describe: "Name of an existing topic" } },
+  options: {
+    position: { type: "number", requiresArg: true, describe: "Place in the list, from 1. Default: the last place at which the filter can match" },
+    partitions: { type: "number", requiresArg: true, describe: "Spread the names over this many partitions. Default: as before, or all of the topic" },
+    ...common,
+  },
+  examples: [
+    ["$0 mqtt map 'sensors/#' sensors", "each record has the name as its key"],
+    ["$0 mqtt map '+/+/alarm' alarms --position 1", "wins over all other mappings"],
+  ],
+  run: ({ filter, topic, position, partitions, ...args }) =>
+    change(args, async (mqtt, quire) => {
+      const changed = await mqtt.map(filter, topic, { position, partitions });
+      // The caller may lack the permission to describe the topic.
+      const description = await quire
+        .topic(topic)
+        .describe()
+        .catch(() => undefined);
+      if (description?.settings.cleanup?.startsWith("compact")) printMessage(COMPACTED);
+      return changed;
+    }),
+});
+
+export const mqttUnmapCommand = command({
+  usage: "mqtt unmap <filter>",
+  summary: "Remove a mapping, and keep its topic",
+  positionals: { filter },
+  options: common,
+  examples: [["$0 mqtt unmap 'sensors/#'", "the next matching mapping, or the topic mqtt, gets these names"]],
+  run: ({ filter, ...args }) => change(args, (mqtt) => mqtt.unmap(filter)),
+});

@@ -1,0 +1,79 @@
+import { QuireError } from "../../../base/errors.js";
+import { MQTT_LEVEL } from "../../../base/feature-level.js";
+import { limits } from "../../../base/limits.js";
+import { checkTopicName } from "../../../base/names.js";
+import { inlineYaml } from "../../../cli/cluster-file/format/inline-yaml.js";
+import { count, record, text, type ValueOf } from "../../../cli/cluster-file/format/shapes.js";
+import { type Action, may, type Planning, refuseSetting, type Section } from "../../../cli/cluster-file/sections/section.js";
+import { topicLabel, topics } from "../../../cli/cluster-file/sections/topics.js";
+import type { Quire } from "../../../client/index.js";
+import { checkMappingFilters } from "../model/mapping.js";
+import { covers } from "../model/names.js";
+
+const shape = record(
+  { filter: text("An MQTT filter, with + and # as wildcards."), topic: text("The topic that holds the messages of matching names.") },
+  { partitions: count("The partitions over which the names are spread. Default: all.", { min: 1, max: limits.partitionsPerTopic }) },
+);
+type Entry = ValueOf<typeof shape>;
+
+const tableOf = (quire: Quire) => quire.mqtt().mappings();
+
+export const mqttMappings: Section<Entry> = {
+  key: "mqttMappings",
+  description: "The topics of MQTT names. The first match wins.",
+  shape,
+  featureLevel: MQTT_LEVEL,
+  toSeeAll: [may("describe", "cluster")],
+  refersTo: [topics],
+  isOrdered: true,
+  label: ({ filter }) => `MQTT mapping ${inlineYaml(filter)}`,
+  check({ filter, topic }) {
+    checkMappingFilters([filter]);
+    checkTopicName(topic);
+  },
+  list: async ({ once }) => (await once(tableOf)).mappings,
+  uses: ({ topic }) => [topicLabel(topic)],
+  compare({ wanted, differences }, planning) {
+    const lists = [planning.found(mqttMappings), planning.wanted(mqttMappings)];
+    const isInBoth = (label: string): boolean => lists.every((list) => list.has(label));
+    const [before, after] = lists.map((list) => [...list.keys()].filter(isInBoth).indexOf(mqttMappings.label(wanted)) + 1);
+    return before === after ? differences : [...differences, { setting: "position", before, after }];
+  },
+  set({ wanted: { topic, partitions = 1 }, found }, planning) {
+    const label = topicLabel(topic);
+    const available = planning.wanted(topics).get(label)?.partitions ?? planning.found(topics).get(label)?.partitions ?? 1;
+    if (partitions > available) refuseSetting("partitions", `is ${partitions}; give ${label} at least as many`);
+    return { ...setAll(planning), losses: found ? ["Names move, so subscribers may get their earlier messages after newer ones."] : [] };
+  },
+  remove: (_, planning) => setAll(planning),
+};
+
+/** Every action sets the final list, so that no name moves twice. The cluster ignores the repetitions. */
+function setAll(planning: Planning): Action {
+  const mappings = finalMappings(planning);
+  checkMappingFilters(mappings.map(({ filter }) => filter));
+  return {
+    needs: [may("alter", "cluster")],
+    async run() {
+      const request = { version: (await planning.once(tableOf)).version, mappings };
+      const { isMovingRetained } = await planning.quire.mqtt().setMappings(request);
+      // A later action may delete their former topic.
+      if (isMovingRetained && planning.prunes)
+        throw new QuireError("NOT_READY", "retained messages are still moving; wait before you prune their former topic");
+    },
+  };
+}
+
+/** An unlisted mapping stays before its successor, and before every filter that would hide it. */
+function finalMappings(planning: Planning): Entry[] {
+  const mappings = [...planning.wanted(mqttMappings).values()];
+  if (planning.prunes) return mappings;
+  let next = mappings.length;
+  for (const found of [...planning.found(mqttMappings).values()].reverse()) {
+    const listed = mappings.findIndex(({ filter }) => filter === found.filter);
+    const hiding = mappings.slice(0, next).findIndex(({ filter }) => covers(filter, found.filter));
+    next = [listed, hiding].find((at) => at >= 0) ?? next;
+    if (listed < 0) mappings.splice(next, 0, found);
+  }
+  return mappings;
+}

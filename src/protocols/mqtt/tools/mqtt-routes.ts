@@ -1,0 +1,90 @@
+import { limits } from "../../../base/limits.js";
+import { wholeCharacters } from "../../../base/text/whole-characters.js";
+import type { MqttMessage } from "../../../client/index.js";
+import { HttpError } from "../../../console/api/api-error.js";
+import { dataOf, LIST_PREVIEW_BYTES, WHOLE_PREVIEW_BYTES } from "../../../console/api/data.js";
+import { Fields } from "../../../console/api/fields.js";
+import type { CountAnswer, MqttClientAnswer, MqttRetainedAnswer, ShownMqttMessage } from "../../../console/api/messages.js";
+import { PAGE_FIELDS, pageOf } from "../../../console/api/read-routes.js";
+import { sendDownload } from "../../../console/api/record-routes.js";
+import { changeRoute, type Route } from "../../../console/api/routes.js";
+import { MQTT_ORDERS, MQTT_STATES } from "../model/descriptions.js";
+
+const parameter = (query: URLSearchParams, name: string): string => Fields.ofQuery(query, [name]).requiredText(name);
+const listOf = (fields: Fields) => ({ ...pageOf(fields), order: fields.oneOf("order", MQTT_ORDERS) });
+
+function shownMessage({ payload, correlationData, ...rest }: MqttMessage): ShownMqttMessage {
+  const data = payload && dataOf(payload.length < rest.payloadBytes ? wholeCharacters(payload) : payload, payload.length);
+  return { ...rest, payload: data && { ...data, bytes: rest.payloadBytes }, correlationHex: correlationData?.toString("hex") };
+}
+
+/** The requests of the page for MQTT. */
+export const mqttRoutes: readonly Route[] = [
+  { kind: "read", path: "/mqtt", run: (quire) => quire.mqtt().summary() },
+  { kind: "read", path: "/mqtt/mappings", run: (quire) => quire.mqtt().mappings() },
+  { kind: "read", path: "/mqtt/groups", run: async (quire, { query }) => await quire.mqtt().sharedGroups(listOf(Fields.ofQuery(query, PAGE_FIELDS))) },
+  { kind: "read", path: "/mqtt/group", run: async (quire, { query }) => await quire.mqtt().sharedGroup(parameter(query, "filter")) },
+  {
+    kind: "read",
+    path: "/mqtt/clients",
+    async run(quire, { query }) {
+      const fields = Fields.ofQuery(query, [...PAGE_FIELDS, "state"]);
+      return await quire.mqtt().clients({ ...listOf(fields), state: fields.oneOf("state", MQTT_STATES) });
+    },
+  },
+  {
+    kind: "read",
+    path: "/mqtt/client",
+    async run(quire, { query }): Promise<MqttClientAnswer> {
+      const { will, ...client } = await quire.mqtt().client(parameter(query, "id"));
+      return { ...client, will: will && shownMessage(will) };
+    },
+  },
+  {
+    kind: "read",
+    path: "/mqtt/retained",
+    memoryBytes: limits.responseBytes,
+    async run(quire, { query }): Promise<MqttRetainedAnswer> {
+      const fields = Fields.ofQuery(query, ["filter", "after"]);
+      const { items, next } = await quire.mqtt().retained({ filter: fields.text("filter"), after: fields.text("after"), payloadBytesMax: LIST_PREVIEW_BYTES });
+      return { items: items.map(shownMessage), next };
+    },
+  },
+  {
+    kind: "read",
+    path: "/mqtt/message",
+    memoryBytes: limits.responseBytes,
+    async run(quire, { query }) {
+      const message = await quire.mqtt().retainedMessage(parameter(query, "name"), { payloadBytesMax: WHOLE_PREVIEW_BYTES });
+      if (message === undefined) throw new HttpError(404, "this name has no retained message");
+      return shownMessage(message);
+    },
+  },
+  {
+    kind: "stream",
+    path: "/mqtt/payload",
+    memoryBytes: limits.largeBatchBytes,
+    async run(quire, { query, response, signal }) {
+      const message = await quire.mqtt().retainedMessage(parameter(query, "name"), { signal });
+      if (message?.payload === undefined) throw new HttpError(404, "this name has no retained message that you may read");
+      sendDownload(response, "payload.bin", message.payload);
+    },
+  },
+  changeRoute("/mqtt/map", ["filter", "topic"], (quire, fields) => quire.mqtt().map(fields.requiredText("filter"), fields.requiredText("topic"))),
+  changeRoute("/mqtt/unmap", ["filter"], (quire, fields) => quire.mqtt().unmap(fields.requiredText("filter"))),
+  {
+    kind: "change",
+    path: "/mqtt/delete-session",
+    async run(quire, { body }) {
+      await quire.mqtt().deleteSession(Fields.ofBody(body, ["id"]).requiredText("id"));
+      return {};
+    },
+  },
+  {
+    kind: "change",
+    path: "/mqtt/delete-retained",
+    run: async (quire, { body }): Promise<CountAnswer> => ({
+      count: await quire.mqtt().deleteRetained(Fields.ofBody(body, ["filter"]).requiredText("filter")),
+    }),
+  },
+];

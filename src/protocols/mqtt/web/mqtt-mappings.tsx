@@ -1,0 +1,69 @@
+import type { MqttMappings } from "../../../client/index.js";
+import { formatCount } from "../../../console/web/model/format.js";
+import { change } from "../../../console/web/parts/change.js";
+import { ActionRow, confirmChange } from "../../../console/web/parts/confirm.js";
+import { Dialog, openDialog } from "../../../console/web/parts/dialog.js";
+import { Field, useForm } from "../../../console/web/parts/field.js";
+import { ActionButton } from "../../../console/web/parts/permitted.js";
+import { rowActions } from "../../../console/web/parts/row-actions.js";
+import { Loaded } from "../../../console/web/parts/state.js";
+import { type Column, Table } from "../../../console/web/parts/table.js";
+import { Text } from "../../../console/web/parts/text.js";
+import { usePolled } from "../../../console/web/shell/polled.js";
+import { ALTER_CLUSTER, mayChange } from "../../../console/web/shell/rights.js";
+import { links } from "../../../console/web/shell/route.js";
+
+type Mapping = MqttMappings["mappings"][number];
+
+const POLL_MS = 5_000;
+
+const COLUMNS: readonly Column<Mapping>[] = [
+  { title: "Filter", cell: ({ filter }) => (filter === "" ? <span class="muted">other names</span> : <Text>{filter}</Text>) },
+  { title: "Topic", main: true, cell: ({ topic, partitions }) => (partitions === 0 ? topic : <a href={links.topic(topic)}>{topic}</a>) },
+  { title: "Partitions", numeric: true, cell: ({ partitions }) => formatCount(partitions) },
+];
+
+export function Mappings() {
+  const polled = usePolled<MqttMappings>("/mqtt/mappings", POLL_MS);
+  const actions = rowActions<Mapping>(
+    ({ filter }) => filter,
+    ({ filter }) => ({ Remove: filter !== "" && (() => unmap(filter, polled.retry)) }),
+  );
+  const columns = mayChange(ALTER_CLUSTER) ? [...COLUMNS, actions] : COLUMNS;
+  return (
+    <div class="admin-list">
+      <div class="toolbar">
+        <span class="muted">The first matching filter chooses the topic of a name.</span>
+        <ActionButton needs={ALTER_CLUSTER} onClick={() => openDialog(<MapFilter onChange={polled.retry} />)}>
+          Map a filter
+        </ActionButton>
+      </div>
+      <Loaded polled={polled}>
+        {({ mappings, defaultPartitions: partitions }) => (
+          <Table label="Mappings" columns={columns} rows={[...mappings, { filter: "", topic: "mqtt", partitions }]} keyOf={({ filter }) => filter} />
+        )}
+      </Loaded>
+    </div>
+  );
+}
+
+function MapFilter({ onChange }: { readonly onChange: () => void }) {
+  const [form, bind] = useForm(() => ({ filter: "", topic: "" }));
+  return (
+    <Dialog title="Map a filter to a topic">
+      <Field label="Filter" note="Such as sensors/#. A mapping with the same filter is replaced." {...bind("filter")} />
+      <Field label="Topic" {...bind("topic")} />
+      <p>New messages with matching names go to this topic, whose readers can see them. Earlier records stay in their topic.</p>
+      <ActionRow action="Map the filter" isReady={form.filter !== "" && form.topic !== ""} run={change("/mqtt/map", form, "The filter was mapped", onChange)} />
+    </Dialog>
+  );
+}
+
+const unmap = (filter: string, onChange: () => void): void =>
+  confirmChange({
+    title: `Remove the mapping of ${filter}?`,
+    children: <p>New messages go to the topic of the next matching filter. Earlier records stay in their topic.</p>,
+    action: "Remove the mapping",
+    isDangerous: true,
+    run: change("/mqtt/unmap", { filter }, "The mapping was removed", onChange),
+  });

@@ -1,0 +1,143 @@
+import { InFlightMap } from "../../../../base/algorithms/in-flight-map.js";
+import { QuireError } from "../../../../base/errors.js";
+import { onAbort } from "../../../../base/on-abort.js";
+import type { Timer } from "../../../../base/ports.js";
+import type { Attempt, ReceiptTerms } from "../../../../core/broker/queues/queues-port.js";
+import { liveAmong } from "../../../../server/routing/queues/live-pollers.js";
+import type { Routing } from "../../../../server/routing/routing.js";
+import { consumeLimits } from "./consume-limits.js";
+import type { ReceiptHandle } from "./receipt-handle.js";
+import type { AddressedReceipt, ReceiptSender } from "./receipt-sender.js";
+
+const TICK_MS = 1_000;
+/** The time for which a consumer may lack a Telemetry stream. Clients open a new one after a second. */
+const RECONNECT_MS = 5_000;
+
+export interface RenewerParts {
+  readonly routing: Routing;
+  /** Aborted with SHUTTING_DOWN when the broker begins to stop. */
+  readonly stopped: AbortSignal;
+  /** Calls `closed` when the connection from an address closes, or at once if it is closed. Each call adds a listener until then. */
+  whenDisconnected(address: string, closed: () => void): void;
+}
+
+type DeliveredLease = Omit<AddressedReceipt, "outcome">;
+
+interface Connection {
+  closedMs: number | undefined;
+}
+
+interface Held {
+  readonly lease: DeliveredLease;
+  readonly unsettled: Set<number>;
+  readonly worker: string;
+  readonly attempt: Attempt | undefined;
+  readonly connection: Connection;
+  readonly sinceMs: number;
+  renewedMs: number;
+  /** The time of the next renewal; Infinity while a renewal is in progress. */
+  renewMs: number;
+}
+
+const keyOf = ({ group, partition, leaseId }: Pick<ReceiptHandle, "group" | "partition" | "leaseId">): string => `${group} ${partition} ${leaseId}`;
+
+/**
+ * Extends the invisible time of the messages that this broker has sent to push consumers. It stops when the connection closes, because the consumer may
+ * never have got them. Without renewals, the messages return at their deadline, so nothing depends on this memory.
+ */
+export class Renewer {
+  readonly #parts: RenewerParts;
+  readonly #receipts: ReceiptSender;
+  readonly #held = new InFlightMap<string, Held>();
+  readonly #byAttempt = new InFlightMap<string, readonly Held[]>();
+  readonly #connections = new Map<string, Connection>();
+  #timer: Timer | undefined;
+
+  constructor(parts: RenewerParts, receipts: ReceiptSender) {
+    this.#parts = parts;
+    this.#receipts = receipts;
+    onAbort(parts.stopped, () => this.#timer?.cancel());
+  }
+
+  /** @throws QuireError THROTTLED */
+  checkRoom(): void {
+    const limit = consumeLimits.heldLeases;
+    if (this.#held.size < limit) return;
+    throw new QuireError("THROTTLED", `push consumers hold ${limit} unacknowledged deliveries of this broker; finish some first`, { details: { limit } });
+  }
+
+  hold(lease: DeliveredLease, { worker, attempt }: ReceiptTerms, address: string): void {
+    const { routing, stopped } = this.#parts;
+    if (stopped.aborted) return;
+    const sinceMs = routing.clock.monotonicMs();
+    const renewMs = sinceMs + consumeLimits.renewAfterMs;
+    const held = { lease, unsettled: new Set(lease.offsets), worker, attempt, connection: this.#connectionOf(address), sinceMs, renewedMs: sinceMs, renewMs };
+    this.#held.set(keyOf(lease), held);
+    if (attempt !== undefined) this.#byAttempt.set(attempt.id, [...(this.#byAttempt.get(attempt.id) ?? []), held]);
+    this.#timer ??= routing.clock.every(TICK_MS, () => void this.#tick());
+  }
+
+  /** The next renewal finds out what was settled through other brokers. */
+  settled(lease: Parameters<typeof keyOf>[0], offsets: readonly number[]): void {
+    const key = keyOf(lease);
+    const unsettled = this.#held.get(key)?.unsettled;
+    for (const offset of offsets) unsettled?.delete(offset);
+    if (unsettled?.size === 0) this.#drop(key);
+  }
+
+  /** Stops renewing the messages of a lost answer. Their leader releases them too, unless the repetition fails to reach it. */
+  repeated({ id, sentAt }: Attempt): void {
+    for (const { lease, attempt } of this.#byAttempt.get(id) ?? []) if (attempt !== undefined && attempt.sentAt <= sentAt) this.#drop(keyOf(lease));
+  }
+
+  #drop(key: string): void {
+    const attempt = this.#held.get(key)?.attempt;
+    if (attempt !== undefined) this.#byAttempt.delete(attempt.id);
+    this.#held.delete(key);
+  }
+
+  #connectionOf(address: string): Connection {
+    const known = this.#connections.get(address);
+    if (known !== undefined) return known;
+    const connection: Connection = { closedMs: undefined };
+    this.#connections.set(address, connection);
+    this.#parts.whenDisconnected(address, () => {
+      connection.closedMs = this.#parts.routing.clock.monotonicMs();
+      this.#connections.delete(address);
+    });
+    return connection;
+  }
+
+  async #tick(): Promise<void> {
+    const { routing } = this.#parts;
+    const nowMs = routing.clock.monotonicMs();
+    if (this.#held.size === 0) {
+      this.#timer?.cancel();
+      this.#timer = undefined;
+    }
+    const isDue = ({ renewMs, connection: { closedMs } }: Held): boolean =>
+      Number.isFinite(renewMs) && nowMs >= (closedMs === undefined ? renewMs : closedMs + RECONNECT_MS);
+    const due = [...this.#held.values()].filter(isDue);
+    for (const held of due) held.renewMs = Number.POSITIVE_INFINITY;
+    const workers = due.map(({ worker }) => worker);
+    const live = await liveAmong(routing, workers);
+    await Promise.all(due.map((held) => this.#renew(held, live.has(held.worker), nowMs)));
+  }
+
+  async #renew(held: Held, isLive: boolean, nowMs: number): Promise<void> {
+    const { lease, unsettled, connection, sinceMs } = held;
+    const setDeadline = (delayMs: number) => this.#receipts.send({ ...lease, offsets: [...unsettled], outcome: "deadline", delayMs });
+    const isClosed = nowMs >= (connection.closedMs ?? Number.POSITIVE_INFINITY) + RECONNECT_MS;
+    if (isClosed || nowMs >= Math.min(sinceMs + consumeLimits.heldMsMax, held.renewedMs + 2 * consumeLimits.renewedMs)) {
+      this.#drop(keyOf(lease));
+      if (isClosed && !isLive) await setDeadline(0);
+      return;
+    }
+    const outcome = isLive ? await setDeadline(consumeLimits.renewedMs) : undefined;
+    held.renewMs = nowMs;
+    if (outcome === undefined || outcome instanceof QuireError) return;
+    held.renewedMs = nowMs;
+    held.renewMs += consumeLimits.renewAfterMs;
+    this.settled(lease, outcome);
+  }
+}

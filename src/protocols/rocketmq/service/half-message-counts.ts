@@ -1,0 +1,21 @@
+import { groupBy } from "../../../base/algorithms/group-by.js";
+import { sumOf } from "../../../base/algorithms/sum-of.js";
+import type { HalfReport } from "../state/half-messages-port.js";
+
+/** The half messages of a topic, in some or all of its partitions. */
+export type HalfMessageCount = Omit<HalfReport, "partition">;
+
+/** The number of topics in a report or an answer. */
+const TOPICS_MAX = 1_000;
+
+/** Adds up the counts of each topic. The topics with the most dead messages come first, so that the limit drops them last. */
+export function countsByTopic(parts: readonly HalfMessageCount[]): HalfMessageCount[] {
+  const counts = [...groupBy(parts, ({ topic }) => topic)].map(([topic, some]) => ({
+    topic,
+    undecided: sumOf(some, ({ undecided }) => undecided),
+    dead: sumOf(some, ({ dead }) => dead),
+    bytes: sumOf(some, ({ bytes }) => bytes),
+    oldestAgeMs: Math.max(...some.map(({ oldestAgeMs }) => oldestAgeMs)),
+  }));
+  return counts.sort((a, b) => b.dead - a.dead || (a.topic < b.topic ? -1 : 1)).slice(0, TOPICS_MAX);
+}

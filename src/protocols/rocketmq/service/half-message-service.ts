@@ -1,0 +1,51 @@
+/** The RPCs with which operators see and decide half messages. */
+
+import type { Edge } from "../../../api/edge.js";
+import { decodePageToken, encodePageToken } from "../../../api/page-token.js";
+import { integerOr, oneOf, refuseField, topicName } from "../../../api/validate.js";
+import { type CallContext, maySee } from "../../../base/call-context.js";
+import { checkReady } from "../../../server/routing/topics.js";
+import type { Empty, Init } from "../../../wire/messages/messages.js";
+import type * as messages from "../../../wire/messages/transaction-messages.js";
+import { halfLimits, partitionOfTransaction } from "../state/half-messages-port.js";
+import { countsByTopic } from "./half-message-counts.js";
+import * as half from "./half-messages.js";
+
+const PAGE_SIZE_DEFAULT = 100;
+
+export async function countHalfMessages(edge: Edge, _request: Empty, context: CallContext): Promise<Init<messages.CountHalfMessagesResponse>> {
+  checkReady(edge.view);
+  const { brokers } = (await edge.statistics.cluster()).snapshot;
+  return {
+    topics: countsByTopic(brokers.flatMap(({ report }) => report?.halfMessages ?? []).filter(({ topic }) => maySee(context, "topic", topic))),
+    unreportedBrokers: brokers.flatMap(({ info, report }) => (report === undefined ? info.nodeId : [])),
+  };
+}
+
+export async function listHalfMessages(
+  edge: Edge,
+  request: messages.ListHalfMessagesRequest,
+  context: CallContext,
+): Promise<Init<messages.ListHalfMessagesResponse>> {
+  const topic = topicName(request.topic, "topic");
+  const state = request.state === "" ? undefined : oneOf(["undecided", "dead"], request.state, "state");
+  const countMax = integerOr(request.pageSize, "page_size", 1, halfLimits.pageSize, PAGE_SIZE_DEFAULT);
+  const prefix = `${topic} ${request.state}`;
+  const after = decodePageToken(request.pageToken, prefix, "topic and state")?.after;
+  const { messages: found, next } = await half.listHalfMessages(edge, topic, { state, after, countMax }, context);
+  return {
+    messages: found.map((message) => ({ ...message, preview: Buffer.from(message.preview, "base64") })),
+    nextPageToken: next === undefined ? "" : encodePageToken({ after: next, prefix }),
+  };
+}
+
+export async function decideHalfMessage(edge: Edge, request: messages.DecideHalfMessageRequest, context: CallContext): Promise<Empty> {
+  const { transactionId } = request;
+  const topic = topicName(request.topic, "topic");
+  const outcome = oneOf(["committed", "discarded"], request.outcome, "outcome");
+  if (partitionOfTransaction(transactionId) === undefined) {
+    refuseField("transaction_id", `is ${JSON.stringify(transactionId.slice(0, 100))}`, 'use a transaction id from "quire half-message list", not a message id');
+  }
+  await half.decideHalfMessage(edge, topic, { transactionId, outcome }, context);
+  return {};
+}

@@ -1,0 +1,76 @@
+/** The requests about half messages that brokers send each other, as JSON. All can be repeated. From feature level 9 on. */
+import { unreachable } from "../../../base/assert.js";
+import type { CallContext } from "../../../base/call-context.js";
+import { toQuireError } from "../../../base/errors.js";
+import type { NodeId } from "../../../base/ids.js";
+import type { TopicPartition } from "../../../core/cluster/view.js";
+import type { Routing } from "../../../server/routing/routing.js";
+import type { HalfDecision, HalfMessage, HalfSelection, ListedHalfMessage } from "../state/half-messages-port.js";
+import type { Sender } from "./live-producers.js";
+
+interface HalfRequests {
+  /** For the leader of the partition. */
+  store(request: { readonly message: HalfMessage }): null;
+  decide(request: HalfDecision): null;
+  list(request: HalfSelection): readonly ListedHalfMessage[];
+  /** For any broker, about its own producers. Returns client ids. */
+  producers(request: { readonly sender: Sender }): readonly string[];
+  /** Returns whether the question was sent. */
+  check(request: { readonly clientId: string; readonly message: HalfMessage }): boolean;
+}
+
+type Kind = keyof HalfRequests;
+export type HalfRequest = { [Each in Kind]: Parameters<HalfRequests[Each]>[0] & TopicPartition & { readonly kind: Each } }[Kind];
+export type HalfAnswer<Asked extends Kind = Kind> = ReturnType<HalfRequests[Asked]>;
+
+export async function answerHalfRequest({ dataPlane: { halfMessages }, liveProducers }: Routing, request: HalfRequest): Promise<HalfAnswer> {
+  switch (request.kind) {
+    case "store":
+      await halfMessages.at(request).store(request.message);
+      return null;
+    case "decide":
+      await halfMessages.at(request).decide(request);
+      return null;
+    case "list":
+      return await halfMessages.list(request, request);
+    case "producers":
+      return liveProducers.candidates(request.topic, request.sender);
+    case "check":
+      return liveProducers.check(request, request.clientId, request.message);
+    default:
+      return unreachable(request);
+  }
+}
+
+/** Repeats a request whose outcome is unknown, because the clients never repeat a decision. */
+export async function askHalfLeader<Request extends HalfRequest>(
+  routing: Routing,
+  request: Request,
+  context: CallContext,
+): Promise<HalfAnswer<Request["kind"]>> {
+  const run = (writes: boolean): Promise<unknown> =>
+    routing.forwarder.run<unknown>(context, {
+      to: request,
+      writes,
+      local: () => answerHalfRequest(routing, request),
+      remote: (broker) => broker.askTransactions({ kind: "half-messages", request }),
+    });
+  const repeat = (first: unknown): Promise<unknown> => {
+    if (toQuireError(first).reason !== "WRITE_OUTCOME_UNKNOWN" || context.signal.aborted) throw first;
+    return run(false).catch((second: unknown) => Promise.reject(toQuireError(second).retry === "never" ? second : first));
+  };
+  return (await run(request.kind !== "list").catch(repeat)) as HalfAnswer<Request["kind"]>;
+}
+
+/** Returns undefined if the broker does not answer. */
+export async function askHalfBroker<Request extends HalfRequest>(
+  routing: Routing,
+  nodeId: NodeId,
+  request: Request,
+  context: CallContext,
+): Promise<HalfAnswer<Request["kind"]> | undefined> {
+  const remote = routing.forwarder.broker(nodeId, context);
+  const answer =
+    nodeId === routing.view.self ? answerHalfRequest(routing, request) : remote?.askTransactions({ kind: "half-messages", request }).catch(() => undefined);
+  return (await answer) as HalfAnswer<Request["kind"]> | undefined;
+}

@@ -1,0 +1,12 @@
+import { EntryKind } from "../../../base/records/entry-kind.js";
+import { commitsHalfMessage } from "../../../core/broker/formats/half-index.js";
+import type { PartitionModule } from "../../../core/broker/partition/partition-module.js";
+import { HalfState } from "./half-state.js";
+
+/** `LocalHalfMessages` manages the partitions that this broker leads, because they share a limit. */
+export const halfMessagesModule: PartitionModule = {
+  entryKinds: [EntryKind.halfSteps],
+  isChangedBy: commitsHalfMessage,
+  section: { tag: 21, version: 1 },
+  stateClass: HalfState,
+};

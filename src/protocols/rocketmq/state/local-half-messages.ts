@@ -1,0 +1,140 @@
+import { sumOf } from "../../../base/algorithms/sum-of.js";
+import type { ReplicaSetId } from "../../../base/ids.js";
+import type { Clock, Timer } from "../../../base/ports.js";
+import type { DecodedRecord, RecordCodec } from "../../../core/broker/formats/record-codec.js";
+import { confirm } from "../../../core/broker/partition/confirm-read.js";
+import { findState } from "../../../core/broker/partition/partition-state.js";
+import type { ClusterView, TopicPartition } from "../../../core/cluster/view.js";
+import type { Replica } from "../../../core/replica/replica-ports.js";
+import { HalfLeader, type HalfServices, halfLimitReached } from "./half-leader.js";
+import { type AskProducers, type HalfMessage, type HalfReport, type HalfSelection, halfLimits, type ListedHalfMessage } from "./half-messages-port.js";
+import { HalfState } from "./half-state.js";
+
+interface HalfOptions extends HalfServices {
+  readonly view: ClusterView;
+  readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
+  readonly records: RecordCodec;
+  readonly clock: Clock;
+}
+
+const TICK_MS = 1_000;
+
+/** The half messages of the partitions that this broker leads. Without any, it has no timer. */
+export class LocalHalfMessages {
+  /** Set by routing. Nothing is checked until then. */
+  ask: AskProducers | undefined;
+  readonly #options: HalfOptions;
+  /** A leader stays until its term ends, because a second one would not know its proposals. */
+  readonly #leaders = new Map<Replica, HalfLeader>();
+  #timer: Timer | undefined;
+  /** The size in all replicas at the last tick, plus the messages that were admitted since. */
+  #bytes = 0;
+  readonly #wake = (): void => this.#tick();
+
+  constructor(options: HalfOptions) {
+    this.#options = options;
+    options.view.watch(({ leaders }) => {
+      for (const id of leaders) this.#leaderChanged(id);
+    });
+  }
+
+  /** @throws QuireError as `ServedPartitions.serving` */
+  at(at: TopicPartition): HalfLeader {
+    return this.#leaderOf(at, this.#options.partitions.serving(at).replica);
+  }
+
+  /** Returns messages in the order of their transaction ids. The answer is linearizable. */
+  async list(at: TopicPartition, { state, after = "", countMax }: HalfSelection): Promise<ListedHalfMessage[]> {
+    const { replica } = this.#options.partitions.serving(at);
+    await confirm(this.#options, at, replica);
+    return [...(findState(replica, HalfState)?.messages.values() ?? [])]
+      .filter((message) => message.transactionId > after && message.state === (state ?? message.state))
+      .sort((a, b) => (a.transactionId < b.transactionId ? -1 : 1))
+      .slice(0, countMax)
+      .map(({ record, ...message }) => {
+        const { value = Buffer.alloc(0) } = this.recordOf({ record });
+        return { ...message, partition: at.partition, valueBytes: value.length, preview: value.toString("base64", 0, halfLimits.previewBytes) };
+      });
+  }
+
+  recordOf({ record }: Pick<HalfMessage, "record">): DecodedRecord {
+    return this.#options.records.decode(Buffer.from(record, "base64"));
+  }
+
+  /** Has an item for each led partition with half messages. */
+  report(): HalfReport[] {
+    const nowMs = this.#options.time.now().latestMs;
+    return [...this.#leaders.values()].flatMap(({ at, isLed, state: { messages, messageBytes } }) => {
+      if (!isLed || messages.size === 0) return [];
+      const undecided = [...messages.values()].filter(({ state }) => state === "undecided");
+      const oldestAgeMs = Math.floor(undecided.reduce((oldest, { storedMs }) => Math.max(oldest, nowMs - storedMs), 0));
+      return { ...at, undecided: undecided.length, dead: messages.size - undecided.length, bytes: messageBytes, oldestAgeMs };
+    });
+  }
+
+  /** Stops the timer. The next request starts it again, unless the partitions are closed. */
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #leaderChanged(id: ReplicaSetId): void {
+    const { replicaOf, view, partitions } = this.#options;
+    const replica = replicaOf(id);
+    if (replica?.serving !== true || findState(replica, HalfState) === undefined || !partitions.runs(replica)) return;
+    const found = view.partitionOf(id);
+    if (found !== undefined) this.#leaderOf({ topic: found.topic.name, partition: found.partition.partition }, replica);
+  }
+
+  #start(): void {
+    if (this.#timer !== undefined) return;
+    this.#measure();
+    this.#timer = this.#options.clock.every(TICK_MS, this.#wake);
+  }
+
+  #leaderOf(at: TopicPartition, replica: Replica): HalfLeader {
+    this.#start();
+    const known = this.#leaders.get(replica);
+    if (known?.isLed === true) return known;
+    const leader = new HalfLeader(at, replica, this.#options, { takeMemory: (bytes) => this.#takeMemory(bytes), stepApplied: () => this.#markCalendar() });
+    this.#leaders.set(replica, leader);
+    this.#markCalendar();
+    return leader;
+  }
+
+  #takeMemory(bytes: number): void {
+    this.#start();
+    const limit = halfLimits.bytesPerBroker;
+    if (this.#bytes + bytes > limit) throw halfLimitReached(`broker ${this.#options.view.self}`, limit, "bytes of half messages");
+    this.#bytes += bytes;
+  }
+
+  /** Makes the clock of a test cluster stop at the next check. */
+  #markCalendar(): void {
+    const { calendar } = this.#options.clock;
+    if (calendar === undefined) return;
+    const messages = [...this.#leaders.values()].flatMap(({ state }) => [...state.messages.values()]);
+    const nextMs = messages.reduce((first, { state, dueMs }) => (state === "dead" ? first : Math.min(first, dueMs)), Number.POSITIVE_INFINITY);
+    calendar.wakeAt(nextMs, this.#wake);
+  }
+
+  #measure(): void {
+    const { view, replicaOf } = this.#options;
+    this.#bytes = sumOf([...this.#leaders.values()], ({ storing }) => storing.bytes);
+    for (const { assignments } of view.topics()) {
+      for (const { replicaSetId } of assignments) {
+        const replica = replicaOf(replicaSetId);
+        this.#bytes += (replica && findState(replica, HalfState)?.bytes) ?? 0;
+      }
+    }
+  }
+
+  #tick(): void {
+    for (const [replica, { isLed }] of this.#leaders) if (!isLed) this.#leaders.delete(replica);
+    const busy = [...this.#leaders.values()].filter(({ state, storing }) => state.bytes + storing.bytes > 0);
+    if (busy.length === 0) return this.stop();
+    this.#measure();
+    const { ask } = this;
+    if (ask !== undefined) for (const leader of busy) void leader.tend(ask, 2 * this.#bytes >= halfLimits.bytesPerBroker);
+  }
+}

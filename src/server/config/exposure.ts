@@ -1,0 +1,20 @@
+/** Finds out whether the settings leave a broker open to its network. */
+import { hostOf, isLoopbackHost } from "../../base/address.js";
+import { listeningAddresses } from "./listening-addresses.js";
+import type { Config } from "./settings.js";
+
+export interface Exposure {
+  /** The addresses beyond loopback on which the broker listens. */
+  readonly addresses: readonly string[];
+  /** Whether the broker listens beyond loopback, and accepts connections without TLS. */
+  readonly lacksTls: boolean;
+  /** Whether the broker listens beyond loopback, and serves callers without credentials. */
+  readonly lacksLogins: boolean;
+}
+
+export function exposureOf(config: Config): Exposure {
+  const { tls, auth } = config;
+  const addresses = listeningAddresses(config).flatMap(([, address]) => (isLoopbackHost(hostOf(address)) ? [] : [address]));
+  const isReachable = addresses.length > 0;
+  return { addresses, lacksTls: isReachable && (tls.certFile === "" || tls.mode !== "require"), lacksLogins: isReachable && auth.mode !== "required" };
+}

@@ -1,0 +1,57 @@
+/**
+ * Derives the settings of each broker of a machine from the one set of settings that has `processes`. Data folders and certificates depend on these rules, so
+ * the rules can never change.
+ */
+import { basename, dirname, join } from "node:path";
+import { hostOf, portOf } from "../../base/address.js";
+import { limits } from "../../base/limits.js";
+import { type ListenerSection, listeners } from "./listeners.js";
+import type { Config } from "./settings.js";
+
+/** Returns the node id of the broker at a place of the machine. The first broker has the place 0. */
+export const nodeIdAt = ({ nodeId }: Config, place: number): number => nodeId + place * limits.nodeIdStep;
+
+/** The name of the folder with the data of a further broker, and of the one with its certificate, as `quire certs issue` names it. */
+export const folderNameOf = (nodeId: number): string => `broker-${nodeId}`;
+
+export const isBrokerFolder = (name: string): boolean => /^broker-\d+$/.test(name);
+
+/** Returns the settings of all brokers of the machine. The first broker has the given ones. */
+export const machineBrokers = (config: Config): Config[] =>
+  Array.from({ length: config.processes }, (_, place) => (place === 0 ? config : furtherBroker(config, place)));
+
+function furtherBroker(first: Config, place: number): Config {
+  const { http, tls, peers } = first;
+  const nodeId = nodeIdAt(first, place);
+  const shifted = (address: string, by = place): string =>
+    address === "" || address === "off" || portOf(address) === 0 ? address : `${hostOf(address)}:${portOf(address) + by}`;
+  const shiftedSection = <Section extends ListenerSection>(section: Section): Section => ({
+    ...section,
+    listen: shifted(section.listen),
+    advertise: shifted(section.advertise),
+  });
+  const own = (file: string): string => (file === "" ? "" : join(dirname(file), folderNameOf(nodeId), basename(file)));
+  const peerAdvertise = first.peerAdvertise || (peers.find((peer) => peer.nodeId === first.nodeId)?.address ?? "");
+  const firstAddress = peerAdvertise || first.peerListen;
+  const named = [...new Set([firstAddress, ...peers.map(({ address }) => address), ...first.join])];
+  const onMachine = Array.from({ length: first.processes }, (_, at) => shifted(firstAddress, at)).filter((_, at) => at !== place);
+  return {
+    ...first,
+    nodeId,
+    // The name that the cluster uses for the machine of a broker without this setting.
+    machine: first.machine || `broker-${first.nodeId}`,
+    // Inside the first folder, because a systemd unit or a container may write nowhere else.
+    dataFolder: join(first.dataFolder, folderNameOf(nodeId)),
+    listen: shifted(first.listen),
+    advertise: shifted(first.advertise),
+    peerListen: shifted(first.peerListen),
+    peerAdvertise: shifted(peerAdvertise),
+    peers: [],
+    // The address of the first broker is not enough, because that broker may have been removed.
+    join: named.length > 1 ? named : onMachine,
+    http: { ...http, listen: shifted(http.listen) },
+    ...Object.fromEntries(listeners.map(({ name }) => [name, shiftedSection(first[name])])),
+    amqp: { ...shiftedSection(first.amqp), managementListen: shifted(first.amqp.managementListen) },
+    tls: { ...tls, certFile: own(tls.certFile), keyFile: own(tls.keyFile) },
+  };
+}

@@ -1,0 +1,177 @@
+/** Combines the settings from the file, the environment and flags into one checked configuration, with the source of each value. */
+
+import { QuireError } from "../../base/errors.js";
+import { shortened, shown } from "../../base/shown.js";
+import { suggest } from "../../base/text/suggest.js";
+import { contradictions } from "./contradictions.js";
+import { isServiceVariable } from "./service-variables.js";
+import { type Config, flagOf, isSettingName, type Resolved, type SettingName, settingNames, settings, variableOf } from "./settings.js";
+
+/** The variables that tell a command its cluster. `quire mirror` has them once for each of its two clusters. */
+const CONNECTION_VARIABLES = [
+  "BROKERS",
+  "DIRECT",
+  "PROFILE",
+  "TLS",
+  "CA_FILE",
+  "CERT_FILE",
+  "KEY_FILE",
+  "SERVER_NAME",
+  "ALLOW_PLAINTEXT",
+  "USER",
+  "PASSWORD",
+  "TOKEN",
+  "JWT",
+  "CLIENT_ID",
+];
+
+/** Environment variables that begin with `QUIRE_` and are not settings. */
+const OTHER_VARIABLES = [
+  "QUIRE_CONFIG",
+  ...["QUIRE_", "QUIRE_SOURCE_", "QUIRE_TARGET_"].flatMap((prefix) => CONNECTION_VARIABLES.map((name) => prefix + name)),
+  "QUIRE_JSON_STRINGS",
+  "QUIRE_PRODUCE_FORMAT",
+];
+
+const PROBLEMS_LISTED_MAX = 20;
+
+export interface Sources {
+  /**
+   * The settings file. `content` is its parsed YAML or JSON, in which settings are nested (`log: { level: … }`) or written with dots (`log.level`).
+   * `origin` names the source in errors if the content is not from a real file.
+   */
+  readonly file?: { readonly name: string; readonly content: unknown; readonly origin?: string };
+  readonly environment?: Readonly<Record<string, string | undefined>>;
+  /** The keys are flags without their leading dashes: `node-id`. */
+  readonly flags?: Readonly<Record<string, unknown>>;
+}
+
+interface Given {
+  readonly name: SettingName;
+  readonly raw: unknown;
+  readonly origin: string;
+}
+
+/**
+ * Returns the value and the source of each setting. Flags override the environment, the environment overrides the file, and the file overrides defaults.
+ *
+ * @throws QuireError INVALID_SETTING with one line for each problem
+ */
+export function resolve(sources: Sources): Resolved {
+  const problems: string[] = [];
+  const warnings: string[] = [];
+  const given = [...fromFile(sources, problems), ...fromEnvironment(sources, problems), ...fromFlags(sources, problems)];
+  const values: Record<string, unknown> = {};
+  const origins: Record<string, string> = {};
+  for (const name of settingNames) {
+    values[name] = settings[name].default;
+    origins[name] = "default";
+  }
+  for (const { name, raw, origin } of given) {
+    const parsed = settings[name].parse(raw);
+    if ("problem" in parsed) problems.push(`${name} is ${shown(raw)} (${origin}), which ${parsed.problem}`);
+    else values[name] = parsed.value;
+    if ("doubt" in parsed) warnings.push(`${name} is ${shown(raw)} (${origin}), which ${parsed.doubt}`);
+    origins[name] = origin;
+  }
+  const resolved = { config: nest(values), origins: origins as Record<SettingName, string>, warnings };
+  if (problems.length === 0) problems.push(...contradictions(resolved));
+  if (problems.length > 0) throw new QuireError("INVALID_SETTING", listed(problems), { details: { problems: problems.length } });
+  return resolved;
+}
+
+/** @throws QuireError INVALID_SETTING if a variable that begins with `QUIRE_` is unknown */
+export function checkEnvironment(environment: Readonly<Record<string, string | undefined>>): void {
+  const problems: string[] = [];
+  fromEnvironment({ environment }, problems);
+  if (problems.length > 0) throw new QuireError("INVALID_SETTING", listed(problems));
+}
+
+/** A file that is not meant for Quire has a problem in each line. */
+function listed(problems: readonly string[]): string {
+  const more = problems.length - PROBLEMS_LISTED_MAX;
+  return [...problems.slice(0, PROBLEMS_LISTED_MAX), ...(more > 0 ? [`and ${more.toLocaleString("en")} more`] : [])].join("\n");
+}
+
+/** Returns the value of a setting as text for users. */
+export function show(config: Config, name: SettingName): string {
+  const showAny = settings[name].show as (value: unknown) => string;
+  return showAny(settingValue(config, name));
+}
+
+export function settingValue(config: Config, name: SettingName): unknown {
+  return name.split(".").reduce<unknown>((at, part) => (at as Record<string, unknown>)[part], config);
+}
+
+const unknown = (what: string, wrong: string, known: readonly string[]): string => {
+  const meant = suggest(wrong, known);
+  return `${what} ${shortened(wrong)} is not a setting${meant === undefined ? "; `quire config` lists them all" : `; did you mean ${meant}?`}`;
+};
+
+function fromFile({ file }: Sources, problems: string[]): Given[] {
+  if (file === undefined || file.content === null || file.content === undefined) return [];
+  if (typeof file.content !== "object" || Array.isArray(file.content)) {
+    problems.push(`file ${file.name} is not a list of settings with their names, such as "nodeId: 1"`);
+    return [];
+  }
+  const origin = file.origin ?? `file ${file.name}`;
+  return flatten(file.content, "").flatMap(([name, raw]) => {
+    if (isSettingName(name)) return [{ name, raw, origin }];
+    // YAML reads a section whose lines are all comments as null.
+    if (raw === null && settingNames.some((known) => known.startsWith(`${name}.`))) return [];
+    problems.push(`${origin}: ${unknown("setting", name, settingNames)}`);
+    return [];
+  });
+}
+
+/**
+ * Returns the settings of a file by their full names, such as `log.level`. An object in place of a setting's value is kept, and the parser of the setting then
+ * refuses it.
+ */
+export function flatten(content: object, prefix: string): [string, unknown][] {
+  return Object.entries(content).flatMap(([key, value]) => {
+    const name = `${prefix}${key}`;
+    const isSection = typeof value === "object" && value !== null && !Array.isArray(value) && !isSettingName(name);
+    return isSection ? flatten(value, `${name}.`) : [[name, value] as [string, unknown]];
+  });
+}
+
+function fromEnvironment({ environment = {} }: Sources, problems: string[]): Given[] {
+  const names = new Map(settingNames.map((name) => [variableOf(name), name]));
+  return Object.entries(environment).flatMap(([variable, raw]) => {
+    if (!variable.startsWith("QUIRE_") || raw === undefined || OTHER_VARIABLES.includes(variable)) return [];
+    const name = names.get(variable);
+    if (name !== undefined) return [{ name, raw, origin: `environment ${variable}` }];
+    if (isServiceVariable(variable, raw)) return [];
+    problems.push(unknown("environment variable", variable, [...names.keys(), ...OTHER_VARIABLES]));
+    return [];
+  });
+}
+
+function fromFlags({ flags = {} }: Sources, problems: string[]): Given[] {
+  const names = new Map(settingNames.map((name) => [flagOf(name), name]));
+  return Object.entries(flags).flatMap(([flag, raw]) => {
+    const name = names.get(flag);
+    if (raw === undefined) return [];
+    if (name !== undefined) return [{ name, raw, origin: `flag --${flag}` }];
+    problems.push(
+      unknown(
+        "flag",
+        `--${flag}`,
+        [...names.keys()].map((known) => `--${known}`),
+      ),
+    );
+    return [];
+  });
+}
+
+function nest(values: Readonly<Record<string, unknown>>): Config {
+  const config: Record<string, unknown> = {};
+  for (const [name, value] of Object.entries(values)) {
+    const [section, inner] = name.split(".");
+    if (section === undefined || inner === undefined) config[name] = value;
+    else config[section] = { ...(config[section] as object | undefined), [inner]: value };
+  }
+  // The cast is safe, because `values` has a checked value for each setting in the table from which the type `Config` is derived.
+  return config as unknown as Config;
+}

@@ -1,0 +1,41 @@
+import { InvariantError } from "../../base/assert.js";
+import { QuireError } from "../../base/errors.js";
+import type { Clock, Logger, Metrics } from "../../base/ports.js";
+import { limitFailureLog } from "../../wire/tls/failure-log.js";
+import { type CloseReason, ConnectionRefusal } from "./connection-refusal.js";
+import type { ListenerPort, SocketProtocol } from "./listener.js";
+
+export type ReportClose = (host: string, error: unknown, clientId?: string) => void;
+
+/** Returns "a Kafka" or "an AMQP". */
+export const withArticle = (title: string): string => `${/^([aeiou]|MQTT)/i.test(title) ? "an" : "a"} ${title}`;
+
+/** Returns the function that logs and counts why the connections of one protocol are closed. A broken invariant stops the process. */
+export function closeReports(
+  { name, title }: ListenerPort,
+  protocol: Pick<SocketProtocol, "closed">,
+  { clock, logger, metrics }: { readonly clock: Clock; readonly logger: Logger; readonly metrics: Metrics },
+): ReportClose {
+  const logClose = limitFailureLog(clock, (fields) => logger.warn(fields, `closed the connection of ${withArticle(title)} client`));
+  const logFault = limitFailureLog(clock, (fields) => logger.error(fields, `unexpected failure of ${withArticle(title)} request`));
+  return (host, error, clientId) => {
+    const broken = error instanceof QuireError ? error.cause : error;
+    if (broken instanceof InvariantError) {
+      clock.soon(() => {
+        throw broken;
+      });
+    }
+    if (error instanceof QuireError && (error.reason === "CANCELLED" || error.reason === "SHUTTING_DOWN")) return;
+    const reason = closeReasonOf(error);
+    metrics.counter("quire_connections_closed_total", { protocol: name, reason }).add();
+    protocol.closed?.(reason);
+    if (reason === "internal") logFault(host, String(error instanceof Error ? error.stack : error));
+    else if (reason !== "idle" && reason !== "not_ready") logClose(host, (error as Error).message, clientId === undefined ? {} : { clientId });
+  };
+}
+
+function closeReasonOf(error: unknown): CloseReason {
+  if (error instanceof ConnectionRefusal) return error.reason;
+  if (!(error instanceof QuireError) || error.reason === "INTERNAL") return "internal";
+  return error.status === "UNAUTHENTICATED" ? "login" : "refused";
+}

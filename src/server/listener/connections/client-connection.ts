@@ -1,0 +1,119 @@
+import type { CredentialKind } from "../../../base/access/access.js";
+import type { Caller } from "../../../base/call-context.js";
+import type { ConnectionDescription, ConnectionRates } from "../../../base/connections/connection-description.js";
+import type { QuireError } from "../../../base/errors.js";
+import { connectionLimits } from "../../../base/limits.js";
+import type { Clock } from "../../../base/ports.js";
+import { SubscriptionTable } from "./subscription-table.js";
+
+/** What a server knows about a connection when it accepts it. */
+export interface AcceptedConnection {
+  readonly protocol: string;
+  /** The client's `host:port`. */
+  readonly address: string;
+  readonly isEncrypted: boolean;
+  /** Usually the socket, which counts its bytes anyway. */
+  readonly traffic: { readonly bytesRead: number; readonly bytesWritten: number };
+  /** Closes the connection within a bounded time. Sends `why` to the client if the protocol can. */
+  close(why: QuireError): void;
+}
+
+/** The totals of a connection at one time of the monotonic clock. */
+interface Sample {
+  atMs: number;
+  bytesIn: number;
+  bytesOut: number;
+  requests: number;
+}
+
+/** The rates of a younger connection are divided by this time, so that its first request does not look like a flood. */
+const RATE_MS_MIN = 1_000;
+const NO_USERS: readonly string[] = [];
+
+/** The entry of one connection in the registry. Its server reports requests and logins to it. */
+export class ClientConnection {
+  readonly serial: number;
+  readonly accepted: AcceptedConnection;
+  readonly openedMs: number;
+  readonly subscriptions = new SubscriptionTable();
+  readonly #openedMonotonicMs: number;
+  #user: string | undefined;
+  #credential: CredentialKind | undefined;
+  #otherUsers = NO_USERS;
+  #clientId = "";
+  #requests = 0;
+  /** Rates are measured from the older sample, so that they always cover at least one whole period. */
+  #older: Sample;
+  #newer: Sample;
+
+  constructor(serial: number, accepted: AcceptedConnection, clock: Clock) {
+    this.serial = serial;
+    this.accepted = accepted;
+    this.openedMs = Math.floor(clock.wallMs());
+    this.#openedMonotonicMs = clock.monotonicMs();
+    this.#older = { atMs: this.#openedMonotonicMs, bytesIn: 0, bytesOut: 0, requests: 0 };
+    this.#newer = { atMs: this.#openedMonotonicMs, bytesIn: 0, bytesOut: 0, requests: 0 };
+  }
+
+  get clientId(): string {
+    return this.#clientId;
+  }
+
+  /** The users who have logged in, the latest first. */
+  get users(): readonly string[] {
+    return this.#user === undefined ? NO_USERS : [this.#user, ...this.#otherUsers];
+  }
+
+  countRequest(): void {
+    this.#requests += 1;
+  }
+
+  /** Notes who uses the connection. A request without a user or a client id leaves the known one, so that a client cannot hide behind a later request. */
+  identify(caller: Pick<Caller, "principal" | "credential"> | undefined, clientId: string): void {
+    if (clientId !== "") this.#clientId = clientId;
+    if (caller?.principal === undefined) return;
+    const { principal, credential } = caller;
+    if (this.#user !== undefined && principal !== this.#user)
+      this.#otherUsers = this.users.filter((user) => user !== principal).slice(0, connectionLimits.otherUsers);
+    this.#user = principal;
+    this.#credential = credential;
+  }
+
+  sample(nowMs: number): void {
+    const { bytesRead, bytesWritten } = this.accepted.traffic;
+    // A new object would live long enough to reach the old generation, so idle connections would fill it with garbage.
+    const reused = this.#older;
+    reused.atMs = nowMs;
+    reused.bytesIn = bytesRead;
+    reused.bytesOut = bytesWritten;
+    reused.requests = this.#requests;
+    this.#older = this.#newer;
+    this.#newer = reused;
+    this.subscriptions.age();
+  }
+
+  rates(nowMs: number): ConnectionRates {
+    const { bytesRead, bytesWritten } = this.accepted.traffic;
+    const { atMs, bytesIn, bytesOut, requests } = this.#older;
+    const seconds = Math.max(RATE_MS_MIN, nowMs - atMs) / 1_000;
+    return { bytesIn: (bytesRead - bytesIn) / seconds, bytesOut: (bytesWritten - bytesOut) / seconds, requests: (this.#requests - requests) / seconds };
+  }
+
+  describe(nowMs: number): Omit<ConnectionDescription, "id" | "nodeId"> {
+    const { protocol, address, isEncrypted } = this.accepted;
+    return {
+      protocol,
+      address,
+      tls: isEncrypted,
+      user: this.#user,
+      credential: this.#credential,
+      otherUsers: this.#otherUsers,
+      clientId: this.#clientId,
+      openedMs: this.openedMs,
+      openMs: Math.floor(nowMs - this.#openedMonotonicMs),
+      ...this.rates(nowMs),
+      subscriptions: this.subscriptions.list(),
+      hasMoreSubscriptions: this.subscriptions.hasMore,
+    };
+  }
+}

@@ -1,0 +1,106 @@
+import type { ConnectionDescription } from "../../../base/connections/connection-description.js";
+import { connectionNotFound, formatConnectionId, parseConnectionId } from "../../../base/connections/connection-id.js";
+import { type ConnectionPlace, type ConnectionQuery, comparePlaces, rankOf, type SelectedConnections } from "../../../base/connections/connection-query.js";
+import { QuireError } from "../../../base/errors.js";
+import { connectionLimits } from "../../../base/limits.js";
+import type { Clock, Random, Timer } from "../../../base/ports.js";
+import { visitInTurns } from "../../../base/visit-in-turns.js";
+import type { LocalConnections } from "../../routing/connections.js";
+import { type AcceptedConnection, ClientConnection } from "./client-connection.js";
+import { connectionMatcher } from "./connection-matcher.js";
+
+export interface ConnectionRegistryOptions {
+  readonly nodeId: number;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+interface Candidate extends ConnectionPlace {
+  readonly connection: ClientConnection;
+}
+
+const RUN_LENGTH = 6;
+
+/** The open connections of all clients of one broker. One timer samples their counters, and runs only while there is a connection. */
+export class ConnectionRegistry implements LocalConnections {
+  readonly #options: ConnectionRegistryOptions;
+  readonly #bySerial = new Map<number, ClientConnection>();
+  #newestSerial = 0;
+  #run: string | undefined;
+  #timer: Timer | undefined;
+
+  constructor(options: ConnectionRegistryOptions) {
+    this.#options = options;
+  }
+
+  /** Lists a connection until `remove` is called. */
+  add(accepted: AcceptedConnection): ClientConnection {
+    const { clock } = this.#options;
+    this.#newestSerial += 1;
+    const connection = new ClientConnection(this.#newestSerial, accepted, clock);
+    this.#bySerial.set(connection.serial, connection);
+    this.#timer ??= clock.every(connectionLimits.sampleMs, () => this.#sample());
+    return connection;
+  }
+
+  /** Idempotent. */
+  remove({ serial }: ClientConnection): void {
+    this.#bySerial.delete(serial);
+    if (this.#bySerial.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  /** Keeps at most twice `countMax` candidates, and describes only the page, because a broker can have 100,000 connections. */
+  list({ selection, order, after, countMax }: ConnectionQuery): SelectedConnections {
+    const { nodeId, clock } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const matches = connectionMatcher(selection, (connection) => this.#idOf(connection));
+    const first: Candidate[] = [];
+    let worst: Candidate | undefined;
+    let total = 0;
+    let following = 0;
+    for (const connection of this.#bySerial.values()) {
+      if (!matches(connection)) continue;
+      total += 1;
+      const candidate = { rank: rankOf(order, connection.openedMs, connection.rates(nowMs)), nodeId, serial: connection.serial, connection };
+      if (after !== undefined && comparePlaces(candidate, after) <= 0) continue;
+      following += 1;
+      if (worst !== undefined && comparePlaces(candidate, worst) > 0) continue;
+      if (first.push(candidate) < 2 * countMax) continue;
+      first.sort(comparePlaces).length = countMax;
+      worst = first.at(-1);
+    }
+    const page = first.sort(comparePlaces).slice(0, countMax);
+    return { connections: page.map(({ connection }) => this.#describe(connection, nowMs)), hasMore: following > countMax, total };
+  }
+
+  close(id: string): ConnectionDescription {
+    const { nodeId, clock } = this.#options;
+    const connection = this.#bySerial.get(parseConnectionId(id).serial);
+    if (connection === undefined || this.#idOf(connection) !== id) throw connectionNotFound(id);
+    const description = this.#describe(connection, clock.monotonicMs());
+    this.remove(connection);
+    // Clients of every release treat this reason like a lost connection: they connect again, and know that writes in flight may have succeeded.
+    connection.accepted.close(new QuireError("BROKER_UNREACHABLE", `an administrator has closed this connection (${id})`, { details: { nodeId } }));
+    return description;
+  }
+
+  #sample(): void {
+    const { clock } = this.#options;
+    visitInTurns(clock, this.#bySerial.values(), (connection) => connection.sample(clock.monotonicMs()));
+  }
+
+  #describe(connection: ClientConnection, nowMs: number): ConnectionDescription {
+    return { id: this.#idOf(connection), nodeId: this.#options.nodeId, ...connection.describe(nowMs) };
+  }
+
+  #idOf({ serial }: ClientConnection): string {
+    const { nodeId, random } = this.#options;
+    this.#run ??= random
+      .below(36 ** RUN_LENGTH)
+      .toString(36)
+      .padStart(RUN_LENGTH, "0");
+    return formatConnectionId({ nodeId, run: this.#run, serial });
+  }
+}

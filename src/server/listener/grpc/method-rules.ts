@@ -1,0 +1,60 @@
+/** The tables in which a protocol over gRPC describes its methods to the steps of this folder. */
+import type { Permission } from "../../../base/access/access.js";
+import type { Caller } from "../../../base/call-context.js";
+import type { Usage } from "../../security/quotas/meter.js";
+import type { ActiveCall } from "./active-call.js";
+
+/** The rule of a unary method or a server stream. `Lookup` resolves the ids in requests. */
+export interface CallRule<Request, Lookup> {
+  /** Returns the permissions that a request needs. The request is decoded, but its fields are not checked yet. */
+  readonly needs: (request: Request, lookup: Lookup, caller: Caller) => readonly Permission[];
+  /** Whether the call can last long. It then ends when one of its permissions is withdrawn, or its credential is revoked. */
+  readonly waits?: boolean;
+  /** Whether the handler of a unary method checks permissions and records changes itself, through `ActiveCall.session`. */
+  readonly usesSession?: boolean;
+  /** Whether the request or its response contains a password or a token. */
+  readonly carriesSecret?: (request: Request) => boolean;
+  /** Returns the fields for the audit log if the request is an administrative change. They never include a secret or a record. */
+  readonly change?: (request: Request) => object | undefined;
+  /** Returns further fields for the audit log, from the answer to a successful change. */
+  readonly changed?: (answer: never) => object;
+}
+
+/** The rule of a bidirectional stream. Its handler checks each message. */
+export interface StreamRule {
+  readonly steps: object;
+}
+
+/** By the path of their method. */
+export type MethodRules<Lookup = never> = ReadonlyMap<string, CallRule<never, Lookup> | StreamRule>;
+
+/** Undefined for a bidirectional stream. */
+export function callRuleOf<Lookup>({ method }: ActiveCall, rules: MethodRules<Lookup>): CallRule<never, Lookup> | undefined {
+  const rule = rules.get(method);
+  return rule === undefined || "steps" in rule ? undefined : rule;
+}
+
+/** Whether the call is a stream or a long poll. Whatever ends the streams of a client also ends its long polls. */
+export const isLasting = (call: ActiveCall, rules: MethodRules): boolean => call.isStream || callRuleOf(call, rules)?.waits === true;
+
+export interface Amount {
+  readonly records: number;
+  readonly bytes: number;
+}
+
+export interface MethodUsage {
+  /** Returns what a request or a message of the client uses. Undefined for a message that never waits. */
+  request(message: unknown): Usage | undefined;
+  /** Returns the records in a response. */
+  response?(message: unknown): Amount | undefined;
+  /** Whether the response waits for its own turn, because clients make many such calls at once. It may be refused, so the call must change nothing. */
+  readonly pacesResponse?: boolean;
+}
+
+export const NEVER_WAITS: MethodUsage = { request: () => undefined };
+
+export interface MethodUsages {
+  /** Whether no quota delays or refuses this unary method. */
+  isExempt(method: string): boolean;
+  usageOf(method: string, isBidi: boolean): MethodUsage;
+}

@@ -1,0 +1,83 @@
+/** What a protocol gets from the broker, and what it gives to it. */
+import type { QuireError } from "../../base/errors.js";
+import type { Logger, Metrics } from "../../base/ports.js";
+import type { Routing } from "../routing/routing.js";
+import type { LoginMessages } from "../security/logins/login-policy.js";
+import type { ClientSession, ClientSessionOptions } from "./client-session.js";
+import type { CloseReason } from "./connection-refusal.js";
+import type { FleetSettings, ListenerLimits } from "./listener-limits.js";
+import type { RequestBudget } from "./request-budget.js";
+import type { ByteSocket } from "./socket-port.js";
+
+/** Call `start` and `stop` once each. */
+export interface Listener {
+  /** The number of open connections. Needed only if `Sockets` does not accept them. */
+  readonly connections?: number;
+  /** @throws QuireError INVALID_SETTING if the address is not available */
+  start(): Promise<void>;
+  /** Refuses new connections, ends the waits of requests, and closes each connection after its responses, or after `graceMs`. */
+  stop(graceMs: number): Promise<void>;
+}
+
+/** A row of the table in config/listeners.ts, with this broker's addresses (`host:port`). */
+export interface ListenerPort {
+  readonly name: string;
+  readonly title: string;
+  readonly featureLevel: number;
+  readonly listen: string;
+  readonly advertise: string;
+  /** The setting of `listen`. Default: `NAME.listen`. */
+  readonly setting?: string;
+  readonly fleet?: FleetSettings;
+}
+
+export type OpenSession = (options: ClientSessionOptions) => ClientSession;
+
+/** Each protocol also gets its own settings. */
+export interface ListenerParts {
+  readonly port: ListenerPort;
+  readonly routing: Routing;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly sockets: Sockets;
+  /** For a protocol whose connections `sockets` does not accept. It must close its sessions itself. */
+  readonly openSession: OpenSession;
+}
+
+/** Owns the connection limits and the request memory of all protocols on sockets. */
+export interface Sockets {
+  readonly budget: RequestBudget;
+  serve(port: ListenerPort, protocol: SocketProtocol): SocketListener;
+}
+
+export interface SocketListener extends Listener {
+  /** The number of open connections. */
+  readonly connections: number;
+}
+
+export interface SocketProtocol {
+  readonly messages: LoginMessages;
+  accept(accepted: AcceptedSocket): ProtocolConnection;
+  /** Called for each connection that the broker closes or refuses, for the protocol's own metrics. */
+  closed?(reason: CloseReason): void;
+}
+
+export interface AcceptedSocket {
+  /** The protocol reads it when it is ready, and needs no listener for its errors. */
+  readonly socket: ByteSocket;
+  readonly session: ClientSession;
+  /** Logs and counts the error that closes the connection. Call it at most once. An error that is no `ConnectionRefusal` or `QuireError` counts as a fault of the broker. */
+  failed(error: unknown): void;
+  /** Call it once, after `accept` has returned, when the socket is closed and no request is in progress. */
+  ended(): void;
+}
+
+export interface ProtocolConnection {
+  readonly unsentBytes: number;
+  /** Closes a connection that makes no progress. One periodic call replaces timers for each request. @param hasTooMuchUnsent see `ListenerLimits.unsentBytes` */
+  inspect(elapsedMs: number, limits: ListenerLimits, hasTooMuchUnsent: boolean): void;
+  /** Answers the requests in progress, starts no others, and closes. */
+  drain(why: QuireError): void;
+  /** Closes at once, and passes the error to `failed`. */
+  close(error?: Error): void;
+}

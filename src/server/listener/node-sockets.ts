@@ -1,0 +1,44 @@
+import { once } from "node:events";
+import { readFile } from "node:fs/promises";
+import { createServer, isIPv6, type Socket } from "node:net";
+import { splitAddress } from "../../base/address.js";
+import { securityOf } from "../../wire/tls/connection-security.js";
+import { TlsGate } from "../../wire/tls/tls-gate.js";
+import { fleetLimits } from "./listener-limits.js";
+import type { ListenSockets, Peer } from "./socket-port.js";
+
+const KEEP_ALIVE_MS = 60_000;
+
+export const listenNodeSockets: ListenSockets = async ({ address, tls, protocolGate, isForFleet, accept, failed }) => {
+  // A client that has ended its side may still wait for responses.
+  const options = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
+  const server = createServer(options, (socket) => accept(socket, peerOf(socket)));
+  const descriptorsMax = isForFleet ? await readDescriptorsMax() : undefined;
+  if (descriptorsMax !== undefined) server.maxConnections = Math.floor(descriptorsMax * fleetLimits.descriptorShareWithHandshakes);
+  const limits = { ...(isForFleet && { queue: fleetLimits.tlsQueue }), ...tls?.limits };
+  const refuse = (socket: Socket): void => void socket.destroy();
+  const gate = tls && new TlsGate({ ...tls, limits, protocols: [], refusePlaintext: protocolGate?.before(refuse) ?? refuse });
+  protocolGate?.guard(server);
+  gate?.guard(server);
+  await once(server.listen({ ...splitAddress(address), ...(isForFleet && { backlog: fleetLimits.listenBacklog }) }), "listening");
+  server.on("error", failed);
+  return {
+    descriptorsMax,
+    close() {
+      server.close();
+      gate?.close();
+      protocolGate?.close();
+    },
+  };
+};
+
+async function readDescriptorsMax(): Promise<number | undefined> {
+  // Only Linux has this file.
+  const limits = await readFile("/proc/self/limits", "utf8").catch(() => "");
+  return Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1]) || undefined;
+}
+
+function peerOf(socket: Socket): Peer {
+  const { remoteAddress: host = "unknown", remotePort } = socket;
+  return { host, address: `${isIPv6(host) ? `[${host}]` : host}:${remotePort}`, security: securityOf(socket, "clients") };
+}

@@ -1,0 +1,95 @@
+import type { Clock, Timer } from "../../base/ports.js";
+import { visitInTurns } from "../../base/visit-in-turns.js";
+import type { ClientSession } from "./client-session.js";
+import { ConnectionRefusal } from "./connection-refusal.js";
+import type { ProtocolConnection } from "./listener.js";
+import type { ListenerLimits } from "./listener-limits.js";
+
+const INSPECT_MS = 1_000;
+
+interface Stranger {
+  readonly session: ClientSession;
+  ageMs: number;
+}
+
+/** The connections that share limits: those of fleets, or those of all other protocols on sockets. One timer checks them all, and runs only while there are any. */
+export class OpenConnections {
+  readonly #clock: Clock;
+  readonly #limits: ListenerLimits;
+  readonly #all = new Set<ProtocolConnection>();
+  /** The connections that had no login when they were last seen, oldest first. */
+  readonly #strangers = new Map<ProtocolConnection, Stranger>();
+  /** The strangers of a fleet that were not closed for newer ones, because they wait for the broker. The oldest are next to be checked. */
+  readonly #spared = new Map<ProtocolConnection, Stranger>();
+  readonly #isFleet: boolean;
+  #room: { readonly connections: number; readonly remedy: string };
+  #inspection: Timer | undefined;
+  #isInspecting = false;
+
+  constructor(clock: Clock, limits: ListenerLimits, kind: "fleet" | "others") {
+    this.#clock = clock;
+    this.#limits = limits;
+    this.#isFleet = kind === "fleet";
+    this.#room = { connections: limits.connections, remedy: "" };
+  }
+
+  limitTo(connections: number, remedy: string): void {
+    this.#room = { connections, remedy: `; ${remedy}` };
+  }
+
+  /** Undefined if there is room for a further connection. */
+  refusal(): ConnectionRefusal | undefined {
+    const { connections, remedy } = this.#room;
+    return this.#all.size < connections ? undefined : new ConnectionRefusal("too_many", `${connections} connections are open, which is the limit${remedy}`);
+  }
+
+  add(connection: ProtocolConnection, session: ClientSession): void {
+    this.#all.add(connection);
+    this.#inspection ??= this.#clock.every(INSPECT_MS, () => this.#inspect());
+    if (!session.login.isStranger) return;
+    const { strangers } = this.#limits;
+    for (const [oldest, stranger] of this.#strangers) {
+      if (this.#strangers.size < strangers) break;
+      this.#strangers.delete(oldest);
+      const { login } = stranger.session;
+      if (this.#isFleet && login.isBeingChecked) this.#spared.set(oldest, stranger);
+      else if (login.isStranger) oldest.close(new ConnectionRefusal("too_many", `${strangers} newer connections have not logged in either`));
+    }
+    this.#strangers.set(connection, { session, ageMs: 0 });
+  }
+
+  delete(connection: ProtocolConnection): void {
+    this.#all.delete(connection);
+    this.#strangers.delete(connection);
+    this.#spared.delete(connection);
+    if (this.#all.size > 0) return;
+    this.#inspection?.cancel();
+    this.#inspection = undefined;
+  }
+
+  /** Counts periods instead of reading the clock, so that a pause of this process is not blamed on the clients. */
+  #inspect(): void {
+    if (this.#isInspecting) return;
+    this.#isInspecting = true;
+    let unsentBytes = 0;
+    const count = (connection: ProtocolConnection): void => {
+      unsentBytes += connection.unsentBytes;
+    };
+    const inspect = (connection: ProtocolConnection): void => connection.inspect(INSPECT_MS, this.#limits, unsentBytes > this.#limits.unsentBytes);
+    const finish = (): void => {
+      this.#isInspecting = false;
+      this.#age(this.#strangers);
+      this.#age(this.#spared);
+    };
+    visitInTurns(this.#clock, this.#all.values(), count, () => visitInTurns(this.#clock, this.#all.values(), inspect, finish));
+  }
+
+  #age(strangers: Map<ProtocolConnection, Stranger>): void {
+    const limits = this.#limits;
+    for (const [connection, stranger] of strangers) {
+      stranger.ageMs += INSPECT_MS;
+      if (!stranger.session.login.isStranger) strangers.delete(connection);
+      else if (stranger.ageMs > limits.loginMs) connection.close(new ConnectionRefusal("login", `the client did not log in within ${limits.loginMs} ms`));
+    }
+  }
+}

@@ -1,0 +1,174 @@
+import { QuireError } from "../../base/errors.js";
+import { connectionLimits } from "../../base/limits.js";
+import { onAbort } from "../../base/on-abort.js";
+import type { Clock, Logger, Metrics } from "../../base/ports.js";
+import type { ClusterView } from "../../core/cluster/view.js";
+import type { PortTls } from "../../wire/tls/tls-gate.js";
+import type { ProtocolGate } from "../../wire/wrong-port/protocol-gate.js";
+import type { ClientSession } from "./client-session.js";
+import { closeReports, type ReportClose, withArticle } from "./close-reports.js";
+import { clusterRefusal } from "./cluster-refusal.js";
+import type { ConnectionRefusal } from "./connection-refusal.js";
+import type { ListenerPort, OpenSession, ProtocolConnection, SocketListener, SocketProtocol, Sockets } from "./listener.js";
+import { fleetLimits, type ListenerLimits, listenerLimits } from "./listener-limits.js";
+import { OpenConnections } from "./open-connections.js";
+import { RequestBudget } from "./request-budget.js";
+import type { ByteSocket, ListeningPort, ListenSockets, Peer } from "./socket-port.js";
+
+export interface SocketServerOptions {
+  readonly listenSockets: ListenSockets;
+  /** Undefined without a certificate. */
+  readonly tls: PortTls | undefined;
+  readonly protocolGate?: (name: string) => ProtocolGate;
+  readonly view: Pick<ClusterView, "ready" | "featureLevel">;
+  readonly openSession: OpenSession;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly limits?: Partial<ListenerLimits>;
+}
+
+/** Accepts the connections of all protocols on sockets. A broker has one, so that its limits hold for all of them together. */
+export class SocketServer implements Sockets {
+  readonly budget: RequestBudget;
+  readonly #options: SocketServerOptions;
+  readonly #open: OpenConnections;
+  readonly #fleet: OpenConnections;
+  readonly #listeners = new Map<string, SocketListener>();
+
+  constructor(options: SocketServerOptions) {
+    const limits = { ...listenerLimits, ...options.limits };
+    this.#options = options;
+    this.budget = new RequestBudget(limits.unfinishedBytes);
+    this.#open = new OpenConnections(options.clock, limits, "others");
+    this.#fleet = new OpenConnections(options.clock, { ...limits, strangers: fleetLimits.strangers, ...options.limits }, "fleet");
+  }
+
+  /** By the name of their protocol. */
+  get listeners(): ReadonlyMap<string, SocketListener> {
+    return this.#listeners;
+  }
+
+  serve(port: ListenerPort, protocol: SocketProtocol): SocketListener {
+    const open = port.fleet === undefined ? this.#open : this.#fleet;
+    const listener = new PortListener(port, protocol, { ...this.#options, logger: this.#options.logger.child({ part: port.name }) }, open);
+    this.#listeners.set(port.name, listener);
+    return listener;
+  }
+}
+
+class PortListener implements SocketListener {
+  readonly #port: ListenerPort;
+  readonly #protocol: SocketProtocol;
+  readonly #options: SocketServerOptions;
+  readonly #open: OpenConnections;
+  readonly #report: ReportClose;
+  readonly #sessions = new Map<ProtocolConnection, ClientSession>();
+  #listening: ListeningPort | undefined;
+  #onEmpty: (() => void) | undefined;
+
+  constructor(port: ListenerPort, protocol: SocketProtocol, options: SocketServerOptions, open: OpenConnections) {
+    this.#port = port;
+    this.#protocol = protocol;
+    this.#options = options;
+    this.#open = open;
+    this.#report = closeReports(port, protocol, options);
+  }
+
+  get connections(): number {
+    return this.#sessions.size;
+  }
+
+  async start(): Promise<void> {
+    const { listenSockets, tls, logger } = this.#options;
+    const { name, title, listen, fleet, setting = `${name}.listen` } = this.#port;
+    this.#listening = await listenSockets({
+      address: listen,
+      tls,
+      protocolGate: this.#options.protocolGate?.(name),
+      isForFleet: fleet !== undefined,
+      accept: (socket, peer) => this.#accept(socket, peer),
+      failed: (error) => logger.warn({ error }, `could not accept the connection of ${withArticle(title)} client`),
+    }).catch((cause: Error) => {
+      throw new QuireError("INVALID_SETTING", `cannot listen at ${listen}: ${cause.message} (${setting})`, { details: { setting }, cause });
+    });
+    if (fleet !== undefined) this.#limitFleet(fleet.connectionsMax, this.#listening);
+  }
+
+  #limitFleet(connectionsMax: number, { descriptorsMax = Number.POSITIVE_INFINITY }: ListeningPort): void {
+    const room = Math.floor(descriptorsMax * fleetLimits.descriptorShare);
+    if (room >= connectionsMax) return this.#open.limitTo(connectionsMax, `raise ${this.#port.name}.connectionsMax, or add brokers`);
+    const remedy = `raise the limit of open files from ${descriptorsMax} to ${Math.ceil(connectionsMax / fleetLimits.descriptorShare)}`;
+    this.#open.limitTo(room, remedy);
+    this.#options.logger.info({ connections: room, connectionsMax }, `open files limit the number of connections; for more, ${remedy}`);
+  }
+
+  async stop(graceMs: number): Promise<void> {
+    const why = stopping();
+    this.#listening?.close();
+    for (const [connection, session] of this.#sessions) {
+      connection.drain(why);
+      session.cancel(why);
+    }
+    if (this.#sessions.size > 0) {
+      await new Promise<void>((resolve) => {
+        const timer = this.#options.clock.after(graceMs, resolve);
+        this.#onEmpty = () => {
+          timer.cancel();
+          resolve();
+        };
+      });
+    }
+    for (const connection of this.#sessions.keys()) {
+      connection.close();
+      this.#forget(connection, why);
+    }
+  }
+
+  #accept(socket: ByteSocket, { host, address, security }: Peer): void {
+    // An error closes the socket.
+    socket.on("error", ignore);
+    const refusal = this.#refusal();
+    if (refusal !== undefined) {
+      socket.destroy();
+      return this.#report(host, refusal);
+    }
+    const { messages } = this.#protocol;
+    const { name, fleet } = this.#port;
+    const listing = { traffic: socket, close: (why: QuireError) => this.#dismiss(connection, session, why) };
+    const disconnect = (why: QuireError): void => connection.close(why);
+    const session: ClientSession = this.#options.openSession({ protocol: name, fleet, messages, address, security, disconnect, listing });
+    const connection: ProtocolConnection = this.#protocol.accept({
+      socket,
+      session,
+      failed: (error) => this.#report(host, error, session.deviceId),
+      ended: () => this.#forget(connection, connectionClosed),
+    });
+    this.#sessions.set(connection, session);
+    this.#open.add(connection, session);
+  }
+
+  /** Closes a connection for an administrator. Draining lets the protocol send the reason, but a client that does not read could prolong it. */
+  #dismiss(connection: ProtocolConnection, session: ClientSession, why: QuireError): void {
+    const grace = this.#options.clock.after(connectionLimits.closeGraceMs, () => connection.close());
+    onAbort(session.closed, () => grace.cancel());
+    connection.drain(why);
+    session.cancel(why);
+  }
+
+  #refusal(): ConnectionRefusal | undefined {
+    return clusterRefusal(this.#options.view, this.#port) ?? this.#open.refusal();
+  }
+
+  #forget(connection: ProtocolConnection, why: QuireError): void {
+    this.#sessions.get(connection)?.close(why);
+    this.#sessions.delete(connection);
+    this.#open.delete(connection);
+    if (this.#sessions.size === 0) this.#onEmpty?.();
+  }
+}
+
+const ignore = (): void => {};
+const connectionClosed = new QuireError("CANCELLED", "the connection is closed");
+
+export const stopping = (): QuireError => new QuireError("SHUTTING_DOWN", "the broker stops; ask another broker");

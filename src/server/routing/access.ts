@@ -1,0 +1,48 @@
+/** Changes users, rules and quotas through any broker. */
+
+import { checkRuleNamesAtLevel } from "../../base/access/rule-names.js";
+import type { CallContext } from "../../base/call-context.js";
+import { ROCKETMQ_LEVEL, SECURITY_LEVEL } from "../../base/feature-level.js";
+import { accessKeysNotEnabled, usersNotEnabled } from "../../base/refusals.js";
+import type { AccessChange, AccessCommand, IdentityView } from "../../core/cluster/access-info.js";
+import type { ClusterView } from "../../core/cluster/view.js";
+import { awaitBrokers } from "./await-brokers.js";
+import { awaitView } from "./await-view.js";
+import type { Routing } from "./routing.js";
+import { checkReady } from "./topics.js";
+
+/** The maximum time that an answer waits for this broker to apply the change. */
+const VISIBLE_MS_MAX = 10_000;
+
+/** @throws QuireError NOT_READY, FEATURE_LEVEL_UNSUPPORTED */
+export function checkUsersEnabled(view: ClusterView): void {
+  checkReady(view);
+  if (view.featureLevel < SECURITY_LEVEL) throw usersNotEnabled(view.featureLevel);
+}
+
+/** Sends the command to the controller, and waits until the brokers have applied it. @throws QuireError see `AccessAdmin.changeAccess` */
+export async function changeAccess(routing: Routing, command: AccessCommand, context: CallContext): Promise<AccessChange> {
+  const { view, accessAdmin, forwarder } = routing;
+  checkUsersEnabled(view);
+  if (command.kind === "change-rules") checkRuleNamesAtLevel(command.add, view.featureLevel);
+  if (command.kind === "create-token" && command.secret !== undefined && view.featureLevel < ROCKETMQ_LEVEL) {
+    throw accessKeysNotEnabled(`the cluster has level ${view.featureLevel}`);
+  }
+  const change = await forwarder.run(context, {
+    to: "controller",
+    writes: true,
+    local: () => accessAdmin.changeAccess(command),
+    remote: (broker) => broker.changeAccess(command),
+  });
+  const isVisible = (): boolean => view.access.version >= change.version;
+  if (!isVisible()) await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, isVisible);
+  await awaitBrokers(routing, { accessVersion: change.version }, context);
+  return change;
+}
+
+/** Shows the changes that were made through other brokers. Without a controller, shows what this broker knows. */
+export async function newestAccess({ view, accessCatchUp }: Routing): Promise<IdentityView> {
+  checkReady(view);
+  if (view.controller !== undefined) await accessCatchUp.run();
+  return view.access;
+}

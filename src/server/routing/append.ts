@@ -1,0 +1,123 @@
+import { partitionOfKey } from "../../base/algorithms/murmur2.js";
+import type { CallContext } from "../../base/call-context.js";
+import { QUEUES_LEVEL } from "../../base/feature-level.js";
+import { type BatchJob, hasJobFeatures, type JobOptions } from "../../base/queues/job-options.js";
+import type { AcksName } from "../../base/records/record-batch.js";
+import { checkJobFeaturesEnabled, metadataNotRead, queuesNotEnabled } from "../../base/refusals.js";
+import type { OfferedBatch, ProduceResult } from "../../core/broker/data-plane-port.js";
+import type { TopicPartition } from "../../core/cluster/view.js";
+import type { RemoteBroker } from "./remote-broker.js";
+import type { Routing } from "./routing.js";
+
+/** A record before it is encoded into a batch. */
+export interface PlainRecord {
+  readonly key?: Buffer;
+  readonly value?: Buffer;
+  readonly headers: readonly { readonly key: string; readonly value: Buffer }[];
+  /** In milliseconds since 1970. If absent, the record gets the time of the append. */
+  readonly timestampMs?: number;
+  readonly job?: JobOptions | null;
+}
+
+/** The records of one request that go to the same partition. */
+export interface PartitionRecords {
+  readonly partition: number;
+  /** The positions of the records in the request. */
+  readonly positions: readonly number[];
+  readonly records: readonly PlainRecord[];
+}
+
+export interface PartitionAppend extends TopicPartition {
+  /** See `ProduceRequest`. Default: the id in this broker's view at each attempt. */
+  readonly topicId?: string | undefined;
+  readonly acks: AcksName;
+  readonly batch: OfferedBatch;
+  /** The records of `batch` before they were encoded. A forwarded request contains them instead of the batch. */
+  readonly records: readonly PlainRecord[];
+  readonly isTransactional?: boolean;
+}
+
+/** The offset of the first record, and the number of replicas that are known to have the records on disk. With `acks=none`, these are -1 and 0. */
+export type WrittenRecords = Pick<ProduceResult, "baseOffset" | "replicasOnDisk" | "duplicates" | "participant">;
+
+/**
+ * Distributes records over the partitions of a topic by their keys or, without one, by their job ids. All other records go to one random partition.
+ *
+ * @throws QuireError NOT_READY for a key or a job id until the view is ready, because the view may lack partitions that were added long ago
+ */
+export async function partitionRecords(
+  routing: Routing,
+  topic: string,
+  records: readonly PlainRecord[],
+  context: CallContext,
+): Promise<readonly PartitionRecords[]> {
+  const { view, topicLookup } = routing;
+  // If the cluster view lacks a new topic, its number of partitions is unknown. Without this lookup, all records would go to partition 0.
+  if (view.topic(topic) === undefined) await topicLookup.catchUp([topic], context);
+  return distributeRecords(routing, topic, records);
+}
+
+/** Like `partitionRecords`, by the cluster view as it is. */
+export function distributeRecords(routing: Routing, topic: string, records: readonly PlainRecord[]): readonly PartitionRecords[] {
+  const { view } = routing;
+  // If the topic does not exist, any partition will do: the data plane refuses the append.
+  const partitions = view.topic(topic)?.partitions ?? 1;
+  const parts = new Map<number, { partition: number; positions: number[]; records: PlainRecord[] }>();
+  let keyless: number | undefined;
+  records.forEach((record, position) => {
+    const key = record.key ?? (record.job?.jobId ? Buffer.from(record.job.jobId) : undefined);
+    if (key === undefined) keyless ??= randomPartition(routing, topic, partitions);
+    else if (!view.ready) throw metadataNotRead(view.self);
+    const partition = key === undefined ? (keyless ?? 0) : partitionOfKey(key, partitions);
+    const part = parts.get(partition) ?? { partition, positions: [], records: [] };
+    part.positions.push(position);
+    part.records.push(record);
+    parts.set(partition, part);
+  });
+  return [...parts.values()];
+}
+
+/** Returns a random partition that has a leader, or any partition if none has a leader. */
+function randomPartition({ view, random }: Routing, topic: string, partitions: number): number {
+  const start = random.below(partitions);
+  for (let i = 0; i < partitions; i++) {
+    const partition = (start + i) % partitions;
+    const info = view.partition({ topic, partition });
+    if (info !== undefined && view.leader(info.replicaSetId) !== undefined) return partition;
+  }
+  return start;
+}
+
+export const jobsOf = (records: readonly PlainRecord[]): BatchJob[] =>
+  records.flatMap(({ job }, position) => (job == null ? [] : [{ position, options: job }]));
+
+/** Writes a batch through the leader of its partition. */
+export async function append(routing: Routing, request: PartitionAppend, context: CallContext): Promise<WrittenRecords> {
+  const { view, dataPlane, transactions, forwarder, forwardedBytes } = routing;
+  const { topic, topicId, partition, acks, batch, records, isTransactional } = request;
+  const hasJobs = records.some(({ job }) => job != null);
+  // A leader with an older release would ignore the options.
+  if (hasJobs && view.featureLevel < QUEUES_LEVEL) throw view.ready ? queuesNotEnabled(view.featureLevel) : metadataNotRead(view.self);
+  if (hasJobs && records.some(({ job }) => job != null && hasJobFeatures(job))) checkJobFeaturesEnabled(view);
+  // A leader with an older release would make the records visible immediately.
+  if (isTransactional === true) transactions.checkEnabled();
+  const jobs = hasJobs ? jobsOf(records) : undefined;
+  return await forwarder.run<WrittenRecords>(context, {
+    to: request,
+    writes: true,
+    local: () =>
+      new Promise((resolve, reject) => {
+        dataPlane.produce({ topic, topicId, partition, acks, timeoutMs: Math.max(1, context.remainingMs()), batch, jobs, isTransactional }, (outcome) =>
+          outcome instanceof Error ? reject(outcome) : resolve(outcome),
+        );
+      }),
+    remote: async (broker: RemoteBroker) => {
+      forwardedBytes.take(batch.body.length);
+      try {
+        return await broker.append({ ...request, topicId: topicId ?? view.topic(topic)?.topicId });
+      } finally {
+        forwardedBytes.give(batch.body.length);
+      }
+    },
+  });
+}

@@ -1,0 +1,55 @@
+import type { BrokerStateName } from "../../../base/cluster/broker-state.js";
+import type { NodeId } from "../../../base/ids.js";
+import { allTopics } from "../../../core/cluster/all-topics.js";
+import type { MoveProgress } from "../../../core/cluster/move-info.js";
+import type { ClusterView, PartitionInfo, TopicPartition } from "../../../core/cluster/view.js";
+import { type MoveTotals, totalsOf } from "./moves.js";
+
+/** The progress of a broker's drain or removal. `GetBrokerStateResponse` in operations.proto describes the fields. */
+export interface BrokerProgress {
+  readonly state: BrokerStateName;
+  readonly successorNodeId: number;
+  readonly alive: boolean;
+  readonly controller: boolean;
+  readonly replicas: number;
+  readonly leaders: number;
+  readonly keptLeaders: number;
+  readonly kept: readonly TopicPartition[];
+  readonly moves: MoveTotals;
+}
+
+const KEPT_NAMED_MAX = 100;
+
+export function brokerProgress(view: ClusterView, nodeId: NodeId, moves: readonly MoveProgress[], evacuationObstacle: string | undefined): BrokerProgress {
+  const broker = view.broker(nodeId);
+  const canLead = (other: NodeId): boolean => other !== nodeId && view.isAlive(other) && view.broker(other)?.state === undefined;
+  let [replicas, leaders] = [0, 0];
+  const kept: TopicPartition[] = [];
+  const movesOff: MoveProgress[] = [];
+  for (const { name: topic, assignments } of allTopics(view)) {
+    for (const info of assignments) {
+      if (hasReplica(info, nodeId)) replicas += 1;
+      if (view.leader(info.replicaSetId)?.nodeId !== nodeId) continue;
+      leaders += 1;
+      if (!info.replicas.some((replica) => canLead(replica.nodeId))) kept.push({ topic, partition: info.partition });
+    }
+  }
+  for (const move of moves) {
+    const info = view.partition(move);
+    if (info !== undefined && hasReplica(info, nodeId) && !move.target.includes(nodeId)) movesOff.push(move);
+  }
+  return {
+    state: broker === undefined ? "removed" : (broker.state ?? "active"),
+    successorNodeId: broker?.successor ?? 0,
+    alive: broker !== undefined && view.isAlive(nodeId),
+    controller: view.controller === nodeId,
+    replicas,
+    leaders,
+    keptLeaders: kept.length,
+    kept: kept.slice(0, KEPT_NAMED_MAX),
+    moves: totalsOf(movesOff, evacuationObstacle === undefined ? [] : [evacuationObstacle]),
+  };
+}
+
+const hasReplica = ({ replicas, move }: PartitionInfo, nodeId: NodeId): boolean =>
+  [replicas, move?.joining ?? [], move?.leaving ?? []].some((list) => list.some((replica) => replica.nodeId === nodeId));

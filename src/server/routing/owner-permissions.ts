@@ -1,0 +1,57 @@
+/**
+ * The permissions on a protocol's object that a general call on its topic or group needs.
+ *
+ * Some general calls equal a call of the owner: deleting a queue's own topic deletes the queue as a whole, and a drain purges it. Programs rely on them, so
+ * they stay, for the users who may make the owner's call. The controller refuses those without such an equal: see base/amqp/queue-parts.ts.
+ */
+import { type Permission, waivable } from "../../base/access/access.js";
+import type { QueueSettings } from "../../base/queues/queue-settings.js";
+import { shortensRetention } from "../../base/topics/cleanup.js";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
+import type { ClusterView, TopicChange } from "../../core/cluster/view.js";
+import { onQueue } from "../../protocols/amqp/model/amqp-permissions.js";
+import { amqpQueueCommand, droppingSetting, servesQueue } from "../../protocols/amqp/model/queue-parts.js";
+import type { AmqpName, StoredQueueInfo } from "../../protocols/amqp/model/topology.js";
+import { DEFAULT_MQTT_TOPIC } from "../../protocols/mqtt/model/mapping.js";
+
+export const queueOwning = (view: ClusterView, topic: string): StoredQueueInfo | undefined => view.amqp.queuesOfTopic(topic).find(({ ownsTopic }) => ownsTopic);
+
+const like = (verb: "delete" | "purge", part: string, queue: AmqpName): Permission => ({
+  ...waivable(onQueue(verb === "purge" ? "read" : "delete", queue)),
+  why: `${servesQueue(part, queue)}, so the call needs the permission of "${amqpQueueCommand(verb, queue)}"`,
+});
+
+export function toDeleteOwnedTopic(view: ClusterView, topic: string): Permission[] {
+  if (topic === DEFAULT_MQTT_TOPIC && view.mqtt.defaultPartitions > 0) {
+    const why = `topic ${topic} holds MQTT's backlogs and retained messages, which "quire mqtt" deletes`;
+    return [waivable({ operation: "alter", resource: "cluster", name: "", why })];
+  }
+  const queue = queueOwning(view, topic);
+  return queue === undefined ? [] : [like("delete", `topic ${topic}`, queue)];
+}
+
+/** A stream has no purge. One that has adopted its topic promises no more than the topic keeps. */
+export const toTrimOwnedTopic = (view: ClusterView, topic: string): Permission[] =>
+  view.amqp
+    .queuesOfTopic(topic)
+    .filter(({ group, ownsTopic }) => group !== undefined || ownsTopic)
+    .map((queue) => like(queue.group === undefined ? "delete" : "purge", `topic ${topic}`, queue));
+
+/** Retention deletes the messages of a stream, but not those of a queue. */
+export function toUpdateOwnedTopic(view: ClusterView, topic: string, { settings = {} }: TopicChange): Permission[] {
+  const queue = queueOwning(view, topic);
+  if (queue?.rules.type !== "stream") return [];
+  return shortensRetention(view.topic(topic)?.settings ?? {}, settings) ? [like("delete", `topic ${topic}`, queue)] : [];
+}
+
+export const toDrainOwnedGroup = (group: QueueGroupInfo | undefined): Permission[] =>
+  group?.amqp === undefined ? [] : [like("purge", `queue group ${group.name}`, group.amqp)];
+
+/** Workers and operators of other protocols need no rule for the queue, but a denial holds for them too. */
+export const toUseOwnedGroup = (group: QueueGroupInfo | undefined, operation: "read" | "create" = "read"): Permission[] =>
+  group?.amqp === undefined ? [] : [{ ...onQueue(operation, group.amqp), isImplied: true, why: servesQueue(`queue group ${group.name}`, group.amqp) }];
+
+export const toChangeOwnedGroup = (group: QueueGroupInfo, change: Partial<QueueSettings>): Permission[] => [
+  ...toUseOwnedGroup(group, "create"),
+  ...(droppingSetting(group.settings, change) === undefined ? [] : toDrainOwnedGroup(group)),
+];

@@ -1,0 +1,19 @@
+/** An answer or a refusal, as JSON between brokers. */
+import { QuireError, type Reason } from "../../base/errors.js";
+
+export type Outcome =
+  | { readonly answer: unknown }
+  | { readonly error: { readonly reason: Reason; readonly message: string; readonly details: QuireError["details"] } };
+
+export function toRefusal(thrown: unknown): QuireError {
+  if (thrown instanceof QuireError) return thrown;
+  throw thrown;
+}
+
+export function toOutcome(thrown: unknown): Outcome {
+  const { reason, message, details } = toRefusal(thrown);
+  return { error: { reason, message, details } };
+}
+
+export const fromOutcome = (outcome: Outcome): unknown =>
+  "error" in outcome ? new QuireError(outcome.error.reason, outcome.error.message, outcome.error) : outcome.answer;

@@ -1,0 +1,89 @@
+import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
+import type { NodeId } from "../../../base/ids.js";
+import { onAbort } from "../../../base/on-abort.js";
+import { highestOf, type PrioritySet } from "../../../base/queues/priority-share.js";
+import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.js";
+import type { LeaseDelivery } from "../../../core/broker/queues/queues-port.js";
+import { type TakeTerms, takeJobs } from "../../../core/broker/queues/take-jobs.js";
+import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
+import { awaitView } from "../await-view.js";
+import type { Routing } from "../routing.js";
+import { askBroker, type PeerRequest } from "./peer-requests.js";
+import { leadersOf } from "./queue-groups.js";
+
+export interface TakeRequest extends TakeTerms {
+  readonly waitMs: number;
+}
+
+/** The longest wait with one question to each broker. */
+const WAIT_MS_MAX = 5_000;
+/** The rest of a wait after a broker has failed to wait along. */
+const RETRY_MS = 500;
+/** The time for an answer in addition to the wait. A broker that hangs delays a request by no more. */
+const ANSWER_MS = 500;
+const LAG_MS = 5;
+/** The time for the commit of a lease with receipts. */
+const GRANT_MS = 5_000;
+/** The shortest wait in a group with limits. Its partitions borrow their shares only when a worker asks, so the first look may find nothing. */
+const LIMITED_WAIT_MS_MIN = 200;
+/** One request in this many ignores which broker has the highest priority, so that no job starves. */
+const FAIR_TURNS = 16;
+
+/**
+ * Leases jobs from the broker with the most urgent ones. Waiting takes nothing, so no job is leased that the caller does not get. With `receipts`, leases are
+ * returned even after the end of the call, so that the caller can release them.
+ */
+export async function take(routing: Routing, group: QueueGroupInfo, request: TakeRequest, context: CallContext): Promise<LeaseDelivery[]> {
+  const { clock, random } = routing;
+  const { receipts } = request;
+  const waitMsMin = isLimited(group.settings) || hasTenantLimits(group.settings) ? LIMITED_WAIT_MS_MIN : 0;
+  const endMs = clock.monotonicMs() + Math.min(Math.max(waitMsMin, request.waitMs), context.remainingMs() * 0.9);
+  const look = { kind: "peek", group: group.id, waitMs: 0, attempt: receipts?.attempt } as const;
+  for (;;) {
+    // Throws if the group was deleted meanwhile.
+    const { filterVersion = 0 } = routing.queues.queue(group.id).info;
+    if (receipts !== undefined && filterVersion > receipts.filterVersion) return [];
+    const brokers = leadersOf(routing, [group.topic]);
+    const peeked = await Promise.all(brokers.map(async (nodeId) => ({ nodeId, priority: highestOf(await peek(routing, nodeId, look, context)) })));
+    const weight = random.below(FAIR_TURNS) === 0 ? 0 : 1_000;
+    const ranked = peeked.filter(({ priority }) => priority >= 0).map(({ nodeId, priority }) => ({ nodeId, rank: priority * weight + random.below(1_000) }));
+    for (const { nodeId } of ranked.sort((a, b) => b.rank - a.rank)) {
+      if (context.signal.aborted) return [];
+      const leases = await takeAt(routing, nodeId, { kind: "take", group: group.id, ...request }, context).catch(() => []);
+      if (leases.length > 0) return leases;
+    }
+    // Jobs that were announced but not handed out are being read from disk, or were taken by others.
+    const waitMs = Math.min(WAIT_MS_MAX, endMs + (ranked.length > 0 ? Math.min(ANSWER_MS, context.remainingMs() * 0.05) : 0) - clock.monotonicMs());
+    if (waitMs <= 0 || context.signal.aborted) return [];
+    // A leader whose filter lags keeps announcing its jobs, so waiting for jobs would not pause.
+    if (receipts !== undefined && ranked.length > 0) await awaitView(routing, LAG_MS, context.signal, () => true);
+    else await waitForJobs(routing, brokers, group, waitMs, context);
+  }
+}
+
+async function takeAt(routing: Routing, nodeId: NodeId, request: PeerRequest<"take">, context: CallContext): Promise<LeaseDelivery[]> {
+  if (nodeId === routing.view.self) return await takeJobs(routing.queues.queue(request.group), request, routing.random);
+  const leases = await askBroker(routing, nodeId, request, request.receipts === undefined ? context : ownCall(countdown(routing.clock, GRANT_MS)));
+  return leases.map((lease) => ({ ...lease, records: Buffer.from(lease.records, "base64") }));
+}
+
+async function waitForJobs(routing: Routing, brokers: readonly NodeId[], group: QueueGroupInfo, waitMs: number, context: CallContext): Promise<void> {
+  const over = new AbortController();
+  const { signal } = over;
+  const end = (): void => over.abort();
+  const unwatch = onAbort(context.signal, end);
+  for (const nodeId of brokers) {
+    void peek(routing, nodeId, { kind: "peek", group: group.id, waitMs }, { ...context, signal })
+      .then((priorities) => (priorities === 0 ? awaitView(routing, RETRY_MS, signal, () => false) : undefined))
+      .then(end);
+  }
+  await awaitView(routing, waitMs, signal, () => leadersOf(routing, [group.topic]).some((nodeId) => !brokers.includes(nodeId)));
+  unwatch();
+  end();
+}
+
+/** A broker that does not answer has no jobs. */
+function peek(routing: Routing, nodeId: NodeId, request: PeerRequest<"peek">, context: CallContext): Promise<PrioritySet> {
+  const soon = { ...context, remainingMs: () => Math.min(request.waitMs + ANSWER_MS, context.remainingMs()) };
+  return askBroker(routing, nodeId, request, soon).catch(() => 0);
+}

@@ -1,0 +1,86 @@
+import type { CallContext } from "../../base/call-context.js";
+import type { ConnectionDescription } from "../../base/connections/connection-description.js";
+import type { ConnectionQuery, SelectedConnections } from "../../base/connections/connection-query.js";
+import type { QuireError } from "../../base/errors.js";
+import type { NodeId, Offset } from "../../base/ids.js";
+import type { CopyRead, CopyReadResult, CopyWrite, CopyWriteResult } from "../../core/broker/copies/copies-port.js";
+import type { FetchRequest } from "../../core/broker/data-plane-port.js";
+import type { CommittedOffsetQuery, OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.js";
+import type { AccessChange, AccessCommand } from "../../core/cluster/access-info.js";
+import type { BrokerInfo, ClusterView, ProducerInfo, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../../core/cluster/view.js";
+import type { PartitionAppend, WrittenRecords } from "./append.js";
+import type { ViewVersions } from "./await-brokers.js";
+import type { GroupDescription, GroupPlace, GroupState } from "./describe-group.js";
+import type { FetchedRecords } from "./fetch.js";
+import type { CommitResult, GroupOffset } from "./group-offsets.js";
+import type { GroupSelection } from "./list-groups.js";
+import type { ListedOffset, OffsetQuery } from "./list-offsets.js";
+import type { ControllerRequest } from "./operations/controller-request.js";
+import type { PeerRequest } from "./queues/peer-requests.js";
+import type { TopicDescription } from "./topics.js";
+import type { TransactionPeerRequest } from "./transactions/peer-requests.js";
+
+/**
+ * Sends requests to another broker on behalf of one call. Each request has the deadline, the abort signal and the caller of this call. The other broker answers
+ * a request or refuses it, and never forwards it again.
+ *
+ * Every method throws the refusal of that broker as a `QuireError`, or a `NoAnswerError` if no answer came.
+ */
+export interface RemoteBroker {
+  createTopic(request: TopicRequest): Promise<TopicDescription>;
+  updateTopic(name: string, change: TopicChange): Promise<TopicDescription>;
+  deleteTopic(name: string): Promise<void>;
+  transferLeader(at: TopicPartition, to: NodeId): Promise<void>;
+  /** Returns the new log start offset. */
+  trim(at: TopicPartition, before: Offset): Promise<Offset>;
+  /** Returns the new feature level. */
+  raiseFeatureLevel(): Promise<number>;
+  /** Returns the named topics that exist in the cluster view of the other broker. */
+  topics(names: readonly string[]): Promise<readonly Pick<TopicInfo, "name" | "topicId" | "partitions">[]>;
+
+  append(append: PartitionAppend): Promise<WrittenRecords>;
+  initProducer(name: string): Promise<ProducerInfo>;
+  reserveProducerIds(count: number): Promise<ProducerInfo>;
+  fetch(request: FetchRequest): Promise<FetchedRecords>;
+  /** These two require feature level 6. */
+  readCopy(request: CopyRead): Promise<CopyReadResult>;
+  writeCopy(request: CopyWrite): Promise<CopyWriteResult>;
+  /** Returns one outcome for each query, in the same order. Takes at most `limits.offsetsPerRequest` queries. */
+  listOffsets(queries: readonly OffsetQuery[]): Promise<readonly (ListedOffset | QuireError)[]>;
+
+  /** Returns one outcome for each commit, in the same order. Takes at most `limits.offsetsPerRequest` commits, all of one consumer group and member. */
+  commitOffsets(commits: readonly OffsetCommit[]): Promise<readonly (CommitResult | QuireError)[]>;
+  /** Returns one outcome for each query, in the same order. Takes at most `limits.offsetsPerRequest` queries, all of one consumer group and owner. */
+  committedOffsets(queries: readonly CommittedOffsetQuery[]): Promise<readonly (GroupOffset | QuireError)[]>;
+  /** Returns the states of the selected groups that the other broker coordinates, by group name. */
+  groupStates(selection: GroupSelection): Promise<ReadonlyMap<string, GroupState>>;
+  deleteGroup(name: string): Promise<void>;
+  /** Returns the part of a group's description that follows `after`. */
+  describeGroup(name: string, after: GroupPlace): Promise<GroupDescription>;
+
+  /** Returns the `PeerAnswer` for the kind of the request. Requires feature level 3. */
+  askQueues(request: PeerRequest): Promise<unknown>;
+  /** Requires feature level 4. */
+  askTransactions(request: TransactionPeerRequest): Promise<unknown>;
+
+  /** These two are the requests of `AccessAdmin`. They require feature level 5. */
+  changeAccess(command: AccessCommand): Promise<AccessChange>;
+  newestAccessVersion(): Promise<number>;
+
+  /** Returns the controller's answer for the kind of the request. Requires feature level 6. */
+  askController(request: ControllerRequest): Promise<unknown>;
+  /** Resolves when the other broker has these versions, or has waited long enough. Requires feature level 4. */
+  awaitVersions(versions: ViewVersions): Promise<void>;
+
+  /** These two concern the other broker's own clients. It must support feature level 9. */
+  listConnections(query: ConnectionQuery): Promise<SelectedConnections>;
+  closeConnection(id: string): Promise<ConnectionDescription>;
+}
+
+/** Prepares requests to another broker on behalf of one call. Sends nothing yet. */
+export type ConnectBroker = (broker: BrokerInfo, context: CallContext) => RemoteBroker;
+
+/** Returns the broker with this id, or undefined if it is this broker or seems to be down. */
+export function otherBroker(view: ClusterView, nodeId: NodeId | undefined): BrokerInfo | undefined {
+  return nodeId === undefined || nodeId === view.self || !view.isAlive(nodeId) ? undefined : view.broker(nodeId);
+}

@@ -1,0 +1,152 @@
+import { WRITER_OWNER } from "../../base/access/producer-owner.js";
+import { type Clock, type ClusterTime, type Metrics, noOpMetrics, type Random } from "../../base/ports.js";
+import type { DataPlane } from "../../core/broker/data-plane-port.js";
+import type { GroupCoordinator } from "../../core/broker/groups/group-coordinator.js";
+import type { LocalQueues } from "../../core/broker/queues/local-queues.js";
+import type { LocalTransactions } from "../../core/broker/transactions/local-transactions.js";
+import { InflightBytes } from "../../core/broker/write/inflight-bytes.js";
+import type { AccessAdmin } from "../../core/cluster/access-info.js";
+import type { GroupsAdmin, GroupsView } from "../../core/cluster/group-info.js";
+import type { QueuesAdmin } from "../../core/cluster/queue-info.js";
+import type { ClusterAdmin, ClusterView } from "../../core/cluster/view.js";
+import { type AmqpRouting, createAmqpRouting } from "../../protocols/amqp/service/amqp-routing.js";
+import type { RelayOptions } from "../../protocols/amqp/service/temporary/temporary-parts.js";
+import type { ConfirmNeeds } from "../../protocols/amqp/service/topology-port.js";
+import type { AmqpAdmin } from "../../protocols/amqp/state/amqp-info.js";
+import type { MqttBroker } from "../../protocols/mqtt/service/mqtt-broker.js";
+import { MqttRouting } from "../../protocols/mqtt/service/mqtt-routing.js";
+import { LiveProducers } from "../../protocols/rocketmq/service/live-producers.js";
+import type { Audit } from "../security/audit.js";
+import { AuthorRights } from "../security/author-rights.js";
+import type { RuleWaivers } from "../security/rule-waivers.js";
+import { AccessCatchUp } from "./access-catch-up.js";
+import { Forwarder } from "./forwarder.js";
+import type { OperationsAdmin } from "./operations/operations-admin.js";
+import { ProducerIds } from "./producer-ids.js";
+import type { ConnectBroker } from "./remote-broker.js";
+import { Feeds } from "./streams/follow/feeds.js";
+import type { RemoteReads } from "./streams/follow/partition-read.js";
+import type { OpenWorkChannel } from "./streams/work/work-channel.js";
+import { Writer, type WriterSettings } from "./streams/write/writer.js";
+import { TopicLookup } from "./topic-lookup.js";
+
+/** The components of this broker that are needed to answer requests. */
+export interface LocalBroker {
+  readonly view: ClusterView;
+  readonly admin: ClusterAdmin;
+  readonly dataPlane: DataPlane;
+  readonly groups: GroupsView;
+  readonly groupsAdmin: GroupsAdmin;
+  readonly coordinator: GroupCoordinator;
+  readonly queues: LocalQueues;
+  readonly queuesAdmin: QueuesAdmin;
+  readonly transactions: LocalTransactions;
+  readonly accessAdmin: AccessAdmin;
+  readonly amqpAdmin: AmqpAdmin;
+  readonly operationsAdmin: OperationsAdmin;
+  readonly clock: Clock;
+  readonly time: ClusterTime;
+  readonly random: Random;
+  /** The users of `auth.administrators`. */
+  readonly administrators?: readonly string[];
+  readonly brokerMetrics?: Metrics;
+  readonly audit?: Audit | undefined;
+  /** Present unless `auth.strictRules` is set. */
+  readonly waivers?: RuleWaivers | undefined;
+  /** See `amqp.suspendedRouteMs`. */
+  readonly suspendedRouteMs?: number;
+  /** Connects the temporary queues of AMQP with other brokers. */
+  readonly relay?: RelayOptions | undefined;
+  /** Default: `controller`. */
+  readonly amqpConfirmNeeds?: ConfirmNeeds | undefined;
+  /** Absent only in tests that do not use MQTT. */
+  readonly mqttBroker?: MqttBroker;
+}
+
+/** This broker and its access to other brokers: the first argument of most functions in this folder. */
+export interface Routing extends LocalBroker {
+  readonly brokerMetrics: Metrics;
+  readonly authorRights: AuthorRights;
+  readonly amqp: AmqpRouting;
+  readonly mqtt: MqttRouting;
+  readonly mqttBroker: MqttBroker;
+  readonly forwarder: Forwarder;
+  readonly liveProducers: LiveProducers;
+  readonly feeds: Feeds;
+  readonly topicLookup: TopicLookup;
+  readonly accessCatchUp: AccessCatchUp;
+  /** Limits the total size of the batches in forwarded requests that are still unanswered. */
+  readonly forwardedBytes: InflightBytes;
+  readonly writer: Writer;
+  readonly openWorkChannel: OpenWorkChannel;
+  readonly relay: RelayOptions | undefined;
+}
+
+export interface RoutingOptions {
+  readonly connect: ConnectBroker;
+  readonly remoteReads: RemoteReads;
+  /** The maximum time that a request waits for a leader. It waits less if its deadline is earlier. */
+  readonly leaderWaitMsMax: number;
+  readonly forwardedBytesMax: number;
+  readonly openWorkChannel: OpenWorkChannel;
+  readonly writes: WriterSettings;
+}
+
+export function createRouting(
+  broker: LocalBroker,
+  { connect, remoteReads, leaderWaitMsMax, forwardedBytesMax, writes, openWorkChannel }: RoutingOptions,
+): Routing {
+  const { view, admin, dataPlane, groups, groupsAdmin, coordinator, queues, queuesAdmin, transactions, accessAdmin, clock, time, random } = broker;
+  const topicLookup = new TopicLookup({ view, clock, connect });
+  const forwarder = new Forwarder({ view, clock, connect, topicLookup, leaderWaitMsMax });
+  const routing: Routing = {
+    view,
+    admin,
+    dataPlane,
+    groups,
+    groupsAdmin,
+    coordinator,
+    queues,
+    queuesAdmin,
+    transactions,
+    accessAdmin,
+    amqpAdmin: broker.amqpAdmin,
+    amqpConfirmNeeds: broker.amqpConfirmNeeds,
+    get amqp() {
+      return amqp;
+    },
+    get mqtt() {
+      return mqtt as MqttRouting;
+    },
+    mqttBroker: broker.mqttBroker as MqttBroker,
+    operationsAdmin: broker.operationsAdmin,
+    clock,
+    time,
+    random,
+    administrators: broker.administrators ?? [],
+    brokerMetrics: broker.brokerMetrics ?? noOpMetrics,
+    waivers: broker.waivers,
+    suspendedRouteMs: broker.suspendedRouteMs ?? 0,
+    authorRights: new AuthorRights({
+      view,
+      clock,
+      administrators: broker.administrators ?? [],
+      audit: broker.audit,
+      waivers: broker.waivers,
+      metrics: broker.brokerMetrics ?? noOpMetrics,
+    }),
+    liveProducers: new LiveProducers(),
+    feeds: new Feeds({ view, dataPlane, clock, random, remoteReads }),
+    topicLookup,
+    accessCatchUp: new AccessCatchUp({ view, clock, accessAdmin, forwarder }),
+    forwarder,
+    openWorkChannel,
+    relay: broker.relay,
+    forwardedBytes: new InflightBytes(forwardedBytesMax, clock),
+    writer: new Writer({ ...writes, view, clock, dataPlane, takeProducerId: () => producerIds.take(WRITER_OWNER) }),
+  };
+  const producerIds = new ProducerIds(routing);
+  const amqp = createAmqpRouting(routing, producerIds);
+  const mqtt = broker.mqttBroker && new MqttRouting(routing, producerIds);
+  return routing;
+}

@@ -1,0 +1,129 @@
+import { InvariantError } from "../../../../base/assert.js";
+import type { QuireError } from "../../../../base/errors.js";
+import type { NodeId, Offset } from "../../../../base/ids.js";
+import type { Random, Timer } from "../../../../base/ports.js";
+import { leaderUnknown } from "../../../../base/refusals.js";
+import { mayRetryRead, retryDelayMs } from "../../../../base/retry.js";
+import type { Position } from "../../../../core/broker/data-plane-port.js";
+import { otherBroker } from "../../remote-broker.js";
+import { isMissing } from "../../topic-lookup.js";
+import { followLimits } from "./follow-limits.js";
+import { LocalRead, type LocalReadParts } from "./local-read.js";
+import { bodyBytesOf, type FeedTarget, type PartitionRead, type PartitionReadEvents, type ReadBatches, type RemoteReads } from "./partition-read.js";
+
+export interface LeaderReadParts extends LocalReadParts {
+  readonly random: Random;
+  readonly remoteReads: RemoteReads;
+}
+
+export interface LeaderReadEvents {
+  /** Called whenever a leader has accepted the position. */
+  started?(offset: Offset): void;
+  batches?(read: ReadBatches): void;
+  /** Called once, if no leader can continue the read. */
+  failed(error: QuireError): void;
+}
+
+/**
+ * Reads a partition at whichever broker leads it. At most one read is open, and each begins at the offset after the last batches of the one before. Leaders
+ * send only committed batches, which all later leaders have too. Nothing is therefore lost, doubled or reordered.
+ */
+export class LeaderRead {
+  readonly #parts: LeaderReadParts;
+  readonly #at: FeedTarget;
+  readonly #events: LeaderReadEvents;
+  readonly #unwatch: () => void;
+  #from: Position;
+  #creditBytes = 0;
+  #leader: NodeId | undefined;
+  #leaderSinceMs: number;
+  #read: PartitionRead | undefined;
+  #retry: Timer | undefined;
+  #failures = 0;
+
+  constructor(parts: LeaderReadParts, at: FeedTarget, from: Position, events: LeaderReadEvents) {
+    this.#parts = parts;
+    this.#at = at;
+    this.#from = from;
+    this.#events = events;
+    this.#leaderSinceMs = parts.clock.monotonicMs();
+    // A leader that was replaced may not know it yet, and would send nothing.
+    this.#unwatch = parts.view.watch(() => {
+      if (this.#findLeader() !== this.#leader) this.#open();
+    });
+    this.#open();
+  }
+
+  /** The credit that is left. It is below 0 after a batch that exceeded it. */
+  get creditBytes(): number {
+    return this.#creditBytes;
+  }
+
+  grant(bytes: number): void {
+    this.#creditBytes += bytes;
+    this.#read?.grant(bytes);
+  }
+
+  close(): void {
+    this.#unwatch();
+    this.#stop();
+  }
+
+  #open(): void {
+    const { view, clock, remoteReads } = this.#parts;
+    this.#stop();
+    const leader = this.#findLeader();
+    if (leader !== this.#leader) [this.#leader, this.#leaderSinceMs, this.#failures] = [leader, clock.monotonicMs(), 0];
+    this.#creditBytes = Math.max(0, this.#creditBytes);
+    const request = { at: this.#at, from: this.#from, creditBytes: this.#creditBytes };
+    const broker = otherBroker(view, leader);
+    if (broker !== undefined) this.#read = remoteReads.open(broker, request, this.#readEvents);
+    else if (leader === view.self) this.#read = new LocalRead(this.#parts, request, this.#readEvents);
+    else if (view.controller !== undefined || clock.monotonicMs() - this.#leaderSinceMs < followLimits.cutOffMs) this.#retryLater();
+    else this.#fail(leaderUnknown(view.self, `${this.#at.topic}/${this.#at.partition}`, { details: { topic: this.#at.topic, partition: this.#at.partition } }));
+  }
+
+  /** A broker whose view is ahead or behind may have another topic of this name. Neither its records nor its errors apply to this one. */
+  readonly #readEvents: PartitionReadEvents = {
+    started: (offset, topicId) => {
+      if (topicId !== this.#at.topicId) return this.#retryLater();
+      this.#from = { kind: "offset", offset };
+      this.#events.started?.(offset);
+    },
+    batches: (read) => {
+      this.#from = { kind: "offset", offset: read.nextOffset };
+      this.#creditBytes -= bodyBytesOf(read.batches);
+      this.#failures = 0;
+      this.#events.batches?.(read);
+    },
+    ended: (error, topicId) => {
+      if (error.cause instanceof InvariantError) throw error.cause;
+      if (topicId !== this.#at.topicId || mayRetryRead(error) || isMissing(error)) this.#retryLater();
+      else this.#fail(error);
+    },
+  };
+
+  #findLeader(): NodeId | undefined {
+    const { view } = this.#parts;
+    const partition = view.partition(this.#at);
+    const leader = partition && view.leader(partition.replicaSetId)?.nodeId;
+    return leader !== undefined && view.isAlive(leader) ? leader : undefined;
+  }
+
+  #retryLater(): void {
+    const { clock, random } = this.#parts;
+    this.#stop();
+    this.#retry = clock.after(retryDelayMs(++this.#failures, followLimits, random), () => this.#open());
+  }
+
+  #fail(error: QuireError): void {
+    this.close();
+    this.#events.failed(error);
+  }
+
+  #stop(): void {
+    this.#read?.close();
+    this.#read = undefined;
+    this.#retry?.cancel();
+  }
+}

@@ -1,0 +1,84 @@
+import { toQuireError } from "../../../../base/errors.js";
+import { limits } from "../../../../base/limits.js";
+import type { Clock } from "../../../../base/ports.js";
+import type { DataPlane, PartitionReader } from "../../../../core/broker/data-plane-port.js";
+import type { ClusterView } from "../../../../core/cluster/view.js";
+import { batchesForBroker } from "../../fetch.js";
+import { bodyBytesOf, type PartitionRead, type PartitionReadEvents, type PartitionReadRequest } from "./partition-read.js";
+
+export interface LocalReadParts {
+  readonly view: ClusterView;
+  readonly dataPlane: Pick<DataPlane, "listOffset" | "reader">;
+  readonly clock: Clock;
+}
+
+/** Reads a partition that this broker leads. */
+export class LocalRead implements PartitionRead {
+  readonly #parts: LocalReadParts;
+  readonly #events: PartitionReadEvents;
+  /** Cancels a search by time. */
+  #search: AbortController | undefined;
+  #reader: PartitionReader | undefined;
+  #creditBytes: number;
+  #isClosed = false;
+  #wake = (): void => {};
+
+  constructor(parts: LocalReadParts, request: PartitionReadRequest, events: PartitionReadEvents) {
+    this.#parts = parts;
+    this.#events = events;
+    this.#creditBytes = request.creditBytes;
+    this.#run(request).catch((thrown: unknown) => {
+      if (this.#isClosed) return;
+      this.close();
+      events.ended(toQuireError(thrown), parts.view.topic(request.at.topic)?.topicId);
+    });
+  }
+
+  grant(bytes: number): void {
+    this.#creditBytes += bytes;
+    this.#wake();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#search?.abort();
+    this.#reader?.close();
+    this.#wake();
+  }
+
+  async #run({ at: { topic, partition, uncommitted }, from }: PartitionReadRequest): Promise<void> {
+    const { view, dataPlane } = this.#parts;
+    const at = { topic, partition, uncommitted, kafkaCompressions: 0 };
+    if (from.kind === "timestamp") this.#search = new AbortController();
+    const { offset } = await dataPlane.listOffset(at, from, this.#search?.signal);
+    if (this.#isClosed) return;
+    const reader = dataPlane.reader(at, offset);
+    this.#reader = reader;
+    this.#events.started(offset, view.topic(topic)?.topicId);
+    await this.#readAll(reader, topic);
+  }
+
+  async #readAll(reader: PartitionReader, topic: string): Promise<void> {
+    let mayHaveMore = true;
+    reader.onReady(() => {
+      mayHaveMore = true;
+      this.#wake();
+    });
+    while (!this.#isClosed) {
+      if (!mayHaveMore || this.#creditBytes <= 0) {
+        await new Promise<void>((resolve) => (this.#wake = resolve));
+        continue;
+      }
+      mayHaveMore = false;
+      const result = await reader.next(Math.min(this.#creditBytes, limits.sharedMessageBytes));
+      if (result === undefined || this.#isClosed) continue;
+      mayHaveMore = true;
+      const { frames, nextOffset, readableOffset } = result;
+      const batches = batchesForBroker(this.#parts.view, topic, frames);
+      this.#creditBytes -= bodyBytesOf(batches);
+      this.#events.batches({ batches, nextOffset, readableOffset });
+      // Batches in memory need no IO, so a backlog would otherwise occupy the event loop.
+      if (nextOffset < readableOffset) await new Promise<void>((resolve) => this.#parts.clock.soon(resolve));
+    }
+  }
+}

@@ -1,0 +1,165 @@
+import type { Permission } from "../../../../base/access/access.js";
+import { topicSubscription } from "../../../../base/connections/subscription-log.js";
+import { QuireError, toQuireError } from "../../../../base/errors.js";
+import type { RecordMatcher } from "../../../../base/filters/compile-filter.js";
+import type { Offset } from "../../../../base/ids.js";
+import { onAbort } from "../../../../base/on-abort.js";
+import { topicNotFound } from "../../../../base/refusals.js";
+import { servedBytesMaxOf } from "../../../../base/topics/size-limits.js";
+import type { Position } from "../../../../core/broker/data-plane-port.js";
+import type { PartitionInfo, TopicInfo } from "../../../../core/cluster/view.js";
+import type { CallOutflow, SessionCall } from "../../../security/session-call.js";
+import type { Routing } from "../../routing.js";
+import { FeedReader, type FollowedBatches } from "./feed-reader.js";
+import { bodyBytesOf } from "./partition-read.js";
+import { ReaderTurns } from "./reader-turns.js";
+import { selectBatches } from "./select-batches.js";
+
+/** The records of a topic that a client follows. */
+export interface TopicSelection {
+  readonly topic: string;
+  /** If set, another topic of this name counts as missing. */
+  readonly topicId?: string | undefined;
+  /** Default: all. Partitions that are added later are then read from their beginning. */
+  readonly partitions?: readonly number[] | undefined;
+  /** The starts of single partitions, which must exist. */
+  readonly starts?: ReadonlyMap<number, Position> | undefined;
+  /** The start of the other partitions. */
+  readonly from: Position;
+  /** Whether the records of open and aborted transactions are read too. */
+  readonly uncommitted?: boolean | undefined;
+  /** The reader gets only the matching records, in uncompressed batches of consecutive ones. Its quotas count only these. */
+  readonly filter?: RecordMatcher | undefined;
+}
+
+export const toRead = (topic: string): Permission[] => [{ operation: "read", resource: "topic", name: topic }];
+
+export const topicReplaced = (topic: string): QuireError =>
+  new QuireError("TOPIC_NOT_FOUND", `topic ${JSON.stringify(topic)} was deleted and created again; earlier offsets do not apply to the new topic`, {
+    details: { topic },
+  });
+
+/** Reads partitions of one topic for one client, within its permissions and quotas. `followTopic` creates it. */
+export class TopicReader {
+  readonly topicId: string;
+  readonly #routing: Routing;
+  readonly #selection: TopicSelection;
+  readonly #readers = new Map<number, FeedReader>();
+  readonly #turns: ReaderTurns;
+  readonly #outflow: CallOutflow;
+  readonly #ended = new AbortController();
+  readonly #unwatch: readonly ((() => void) | undefined)[];
+  #wake = (): void => {};
+
+  constructor(routing: Routing, topic: TopicInfo, selection: TopicSelection, call: SessionCall) {
+    this.topicId = topic.topicId;
+    this.#routing = routing;
+    this.#selection = selection;
+    this.#turns = new ReaderTurns(routing.clock, () => this.#wake());
+    this.#outflow = call.outflow(() => this.#wake());
+    this.#unwatch = [
+      call.whenWithdrawn(toRead(selection.topic), (refusal) => this.#end(refusal)),
+      onAbort(call.signal, () => this.#end(toQuireError(call.signal.reason))),
+      routing.view.watch(() => this.#checkTopic()),
+      call.subscriptions?.hold(topicSubscription(selection.topic)),
+    ];
+    for (const partition of new Set(selection.partitions ?? topic.assignments.keys())) {
+      this.#add(topic, partition, selection.starts?.get(partition) ?? selection.from);
+    }
+  }
+
+  /** Aborted with the reason when the reader ends, also between two calls of `next`. */
+  get signal(): AbortSignal {
+    return this.#ended.signal;
+  }
+
+  /**
+   * Returns the start of each partition. It is undefined if no leader has looked it up within `waitMsMax`. Call it before `next`, or not at all.
+   *
+   * @throws QuireError as `next`
+   */
+  async starts(waitMsMax: number): Promise<Map<number, Offset | undefined>> {
+    let isLate = false;
+    const timer = this.#routing.clock.after(waitMsMax, () => {
+      isLate = true;
+      this.#wake();
+    });
+    const readers = [...this.#readers.values()];
+    for (const reader of readers) while (!isLate && !this.signal.aborted && (reader.position ?? reader.failure) === undefined) await this.#sleep();
+    timer.cancel();
+    for (const { failure } of readers) if (failure !== undefined) this.#end(failure);
+    this.signal.throwIfAborted();
+    return new Map(readers.map(({ at, position }) => [at.partition, position]));
+  }
+
+  /**
+   * Waits for the next batches of any partition: at least one, and more up to a total of `bytesMax`. A result without batches tells the start of a partition, or
+   * passes offsets without records for this reader. Calls must not overlap.
+   *
+   * @throws QuireError PERMISSION_DENIED, TOPIC_NOT_FOUND, OFFSET_OUT_OF_RANGE, CORRUPT_BATCH; LEADER_UNKNOWN if this broker is cut off; CANCELLED after `close`
+   */
+  async next(bytesMax: number): Promise<FollowedBatches> {
+    try {
+      for (;;) {
+        this.signal.throwIfAborted();
+        const portionBytes = Math.min(bytesMax, this.#outflow.bytesMax);
+        const read = !this.#turns.isIdle && this.#outflow.isOpen() ? this.#turns.take(portionBytes) : undefined;
+        const { filter } = this.#selection;
+        if (read !== undefined) return this.#charge(filter === undefined ? read : await this.#select(read, filter, portionBytes));
+        await this.#sleep();
+      }
+    } catch (thrown) {
+      this.#end(toQuireError(thrown));
+      throw thrown;
+    }
+  }
+
+  close(): void {
+    this.#end(new QuireError("CANCELLED", "the reader is closed"));
+  }
+
+  async #select(read: FollowedBatches, matcher: RecordMatcher, bytesMax: number): Promise<FollowedBatches> {
+    const reader = this.#readers.get(read.partition) as FeedReader;
+    const { dataPlane, view } = this.#routing;
+    const { replicaSetId } = reader.at;
+    const recordBytesMax = servedBytesMaxOf(view.partitionOf(replicaSetId)?.topic.settings);
+    const selected = await selectBatches(dataPlane.selector, { read, replicaSetId, matcher, bytesMax, recordBytesMax });
+    this.signal.throwIfAborted();
+    reader.position = selected.nextOffset;
+    return selected;
+  }
+
+  #charge(read: FollowedBatches): FollowedBatches {
+    let records = 0;
+    for (const { recordCount } of read.batches) records += recordCount;
+    this.#outflow.sent(records, bodyBytesOf(read.batches));
+    return read;
+  }
+
+  #add({ name, topicId, assignments }: TopicInfo, partition: number, from: Position): void {
+    const { replicaSetId } = assignments[partition] as PartitionInfo;
+    const at = { topic: name, topicId, partition, replicaSetId, uncommitted: this.#selection.uncommitted === true };
+    this.#readers.set(partition, new FeedReader(this.#routing.feeds, at, from, (reader) => this.#turns.ready(reader)));
+  }
+
+  #checkTopic(): void {
+    const { topic: name, partitions } = this.#selection;
+    const topic = this.#routing.view.topic(name);
+    if (topic?.topicId !== this.topicId) return this.#end(topic === undefined ? topicNotFound(name) : topicReplaced(name));
+    while (partitions === undefined && this.#readers.size < topic.partitions) this.#add(topic, this.#readers.size, { kind: "earliest" });
+  }
+
+  #sleep(): Promise<void> {
+    return new Promise((resolve) => (this.#wake = resolve));
+  }
+
+  #end(reason: QuireError): void {
+    if (this.signal.aborted) return;
+    for (const unwatch of this.#unwatch) unwatch?.();
+    for (const reader of this.#readers.values()) reader.close();
+    this.#turns.close();
+    this.#outflow.close();
+    this.#ended.abort(reason);
+    this.#wake();
+  }
+}

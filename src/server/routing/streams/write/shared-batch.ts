@@ -1,0 +1,86 @@
+/** Joins the records of several writes to one batch, and divides its result among them. */
+import { QuireError } from "../../../../base/errors.js";
+import { offset } from "../../../../base/ids.js";
+import { writeLimits } from "../../../../base/limits.js";
+import { type BatchJob, type Duplicate, jobFeaturesBytes } from "../../../../base/queues/job-options.js";
+import { excessBytesOf } from "../../../../base/topics/size-limits.js";
+import { mergeRecords } from "../../../../core/broker/merge/merge-records.js";
+import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
+import { jobsOf, type PlainRecord, type WrittenRecords } from "../../append.js";
+import { encodeRecords, type PlainBatch } from "../../encode-batch.js";
+
+/** The records of one write for one partition. They are encoded on arrival, because slices would keep the client's whole message in memory. */
+export interface EncodedPart {
+  readonly batch: PlainBatch;
+  readonly jobs: readonly BatchJob[] | undefined;
+  /** The most that the records and their options add to a shared batch. */
+  readonly bytes: number;
+}
+
+/** In a shared batch, a record may gain a timestamp with its tag, and a byte of length. */
+const RECORD_GROWTH_BYTES = 10;
+/** The most that the options of a job take in a message, without their texts. */
+const JOB_BYTES = 48;
+/** `mergeRecords` shifts timestamps by hours at most. */
+const MERGED_SPREAD_MS_MAX = 3_600_000;
+
+/** @throws QuireError BATCH_TOO_LARGE if the part would not fit into a message between brokers */
+export function encodedPart(batch: PlainBatch, records: readonly PlainRecord[]): EncodedPart {
+  let bytes = batch.body.length + records.length * RECORD_GROWTH_BYTES;
+  if (records.every(({ job }) => job == null)) return { batch, jobs: undefined, bytes };
+  for (const { job } of records) if (job != null) bytes += JOB_BYTES + Buffer.byteLength(job.jobId) + Buffer.byteLength(job.tenant) + jobFeaturesBytes(job);
+  const limit = writeLimits.writeBytes + excessBytesOf(batch.body);
+  if (bytes <= limit) return { batch, jobs: jobsOf(records), bytes };
+  const message = `the records and the options of their jobs take ${bytes} bytes; the limit is ${limit}; send fewer records at a time`;
+  throw new QuireError("BATCH_TOO_LARGE", message, { details: { bytes, limit } });
+}
+
+export function joinParts(parts: readonly EncodedPart[]): Pick<EncodedPart, "batch" | "jobs"> {
+  if (parts.length === 1) return parts[0] as EncodedPart;
+  const jobs: BatchJob[] = [];
+  let first = 0;
+  for (const part of parts) {
+    for (const { position, options } of part.jobs ?? []) jobs.push({ position: first + position, options });
+    first += part.batch.recordCount;
+  }
+  return { batch: joinBatches(parts.map(({ batch }) => batch)), jobs: jobs.length === 0 ? undefined : jobs };
+}
+
+function joinBatches(batches: readonly PlainBatch[]): PlainBatch {
+  const earliestMs = batches.reduce((ms, { baseTimestampMs }) => Math.min(ms, baseTimestampMs), Number.POSITIVE_INFINITY);
+  if (batches.some(({ maxTimestampMs }) => maxTimestampMs - earliestMs > MERGED_SPREAD_MS_MAX)) return encodeRecords(batches.flatMap(decodeRecords), 0);
+  const { batch, body } = mergeRecords(batches.map((each) => ({ batch: each, body: each.body })));
+  return Object.assign(batch, { body });
+}
+
+/** Returns a part with the records at some of its positions, which must rise. */
+export function keptRecords({ batch, jobs = [] }: EncodedPart, positions: readonly number[]): EncodedPart {
+  const records = decodeRecords(batch);
+  for (const { position, options } of jobs) records[position] = { ...(records[position] as PlainRecord), job: options };
+  const kept = positions.map((position) => records[position] as PlainRecord);
+  return encodedPart(encodeRecords(kept, 0), kept);
+}
+
+function decodeRecords({ body, baseTimestampMs }: PlainBatch): PlainRecord[] {
+  const records: PlainRecord[] = [];
+  for (const cursor = new RecordsCursor(body); cursor.next(); ) {
+    const { key, value, timestampDeltaMs } = cursor;
+    records.push({ ...(key && { key }), ...(value && { value }), headers: cursor.headers(), timestampMs: baseTimestampMs + timestampDeltaMs });
+  }
+  return records;
+}
+
+/** Returns the result of each part, as if it had been a batch of its own. The duplicates of the batch must be sorted by position. */
+export function divideResult(parts: readonly EncodedPart[], { baseOffset, replicasOnDisk, duplicates = [] }: WrittenRecords): WrittenRecords[] {
+  let end = 0;
+  let next = 0;
+  return parts.map(({ batch }) => {
+    const first = end;
+    end += batch.recordCount;
+    const own: Duplicate[] = [];
+    for (let duplicate = duplicates[next]; duplicate !== undefined && duplicate.position < end; duplicate = duplicates[++next]) {
+      own.push({ position: duplicate.position - first, originalOffset: duplicate.originalOffset });
+    }
+    return { baseOffset: offset(baseOffset + first), replicasOnDisk, duplicates: own };
+  });
+}

@@ -1,0 +1,380 @@
+import { InvariantError, unreachable } from "../../../../base/assert.js";
+import { QuireError, toQuireError } from "../../../../base/errors.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import { KIB, limits, writeLimits } from "../../../../base/limits.js";
+import type { Timer } from "../../../../base/ports.js";
+import { filledBatchBytesOf, isLarge } from "../../../../base/topics/size-limits.js";
+import type { ProduceRequest } from "../../../../core/broker/data-plane-port.js";
+import type { Deadlines, Slot } from "../../../../core/broker/partition/deadlines.js";
+import { fullAdmissionFor, type ProduceAdmission } from "../../../../core/broker/write/produce-admission.js";
+import type { BrokerInfo, PartitionLeader, TopicPartition } from "../../../../core/cluster/view.js";
+import { overflowOf } from "../../../../protocols/amqp/model/overflow.js";
+import type { WrittenRecords } from "../../append.js";
+import { otherBroker } from "../../remote-broker.js";
+import { divideResult, type EncodedPart, joinParts, keptRecords } from "./shared-batch.js";
+import { verdictOn } from "./verdict.js";
+import { type ChainLink, earlierWriteFailed } from "./write-chain.js";
+import type { ProducerEpoch, WriteProducer } from "./write-producer.js";
+import type { WriterOptions } from "./writer.js";
+
+/** What the queues of a broker share. */
+export interface QueueServices extends WriterOptions {
+  readonly producer: WriteProducer;
+  readonly deadlines: Deadlines;
+  /** The size of all queues. Large parts count separately, because one of them would make every queue full. */
+  readonly memory: { bytes: number; largeBytes: number };
+  /** Calls `send` of the queue after this turn of the event loop. */
+  schedule(queue: WriteQueue): void;
+}
+
+type Outcome = WrittenRecords | QuireError;
+
+export interface PartTerms {
+  readonly link: ChainLink | undefined;
+  readonly timeoutMs: number;
+  /** If present, the records that exceed the length of an AMQP queue leave the part, and the others are written. Gets their positions in the part as it is then. */
+  readonly onOverflow?: ((positions: readonly number[], error: QuireError) => void) | undefined;
+}
+
+interface Part extends EncodedPart, Omit<PartTerms, "timeoutMs"> {
+  readonly done: (outcome: Outcome) => void;
+  slot: Slot | undefined;
+  /** Whether the part belongs to the queue's batch. */
+  isSent: boolean;
+  expire(): void;
+}
+
+/** Exists only while it may reach the log: during an attempt, or in doubt. */
+interface Batch {
+  readonly parts: readonly Part[];
+  readonly request: ProduceRequest;
+  isInDoubt: boolean;
+  slot: Slot | undefined;
+  expire(): void;
+}
+
+interface Attempt {
+  readonly leader: PartitionLeader;
+  cancel(): void;
+}
+
+/** The memory of a part apart from its records. */
+const PART_BYTES = KIB;
+/** A queue is full when it is larger than this share of the broker's free memory, so that many stalled queues together leave room for the others. */
+const FREE_SHARE = 1 / 4;
+/** The pause between two attempts doubles from the minimum to the maximum. A change of the leader ends it. */
+const PAUSE_MS_MIN = 10;
+const PAUSE_MS_MAX = 320;
+
+/**
+ * The records that the connections of a broker write to one partition. One batch is in flight, and the parts that arrive meanwhile form the next one.
+ *
+ * A batch in doubt is repeated unchanged until a leader confirms it. If it is given up, the next batch has a higher epoch of the same id. The old one is
+ * then stored before that batch or never.
+ */
+export class WriteQueue {
+  /** Set by `add`, and cleared by the search for idle queues. */
+  wasUsed = false;
+  readonly #services: QueueServices;
+  readonly #at: TopicPartition;
+  /** Unlike the name, it tells a deleted topic from its successor. */
+  readonly #replicaSetId: ReplicaSetId;
+  /** The parts without an outcome, oldest first. */
+  readonly #parts = new Set<Part>();
+  #bytes = 0;
+  /** Limits the next batch while the queue looks for the part that the leader refuses. */
+  #partsMax = Number.POSITIVE_INFINITY;
+  #epoch: ProducerEpoch | undefined;
+  /** The epoch of the last batch that was given up, until the partition has a higher one. */
+  #unfenced: ProducerEpoch | undefined;
+  #batch: Batch | undefined;
+  #attempt: Attempt | undefined;
+  #pause: Timer | undefined;
+  #pauseMs = PAUSE_MS_MIN;
+  #lastError: QuireError | undefined;
+
+  constructor(services: QueueServices, at: TopicPartition, replicaSetId: ReplicaSetId) {
+    this.#services = services;
+    this.#at = at;
+    this.#replicaSetId = replicaSetId;
+  }
+
+  get isFull(): boolean {
+    const { bytesMax, memory } = this.#services;
+    return this.#bytes >= Math.min(writeLimits.queueBytes, (bytesMax - memory.bytes) * FREE_SHARE);
+  }
+
+  get isEmpty(): boolean {
+    return this.#parts.size === 0 && this.#batch === undefined;
+  }
+
+  /** A new queue would not know which id fences the batch that this one has given up. */
+  get mayBeFreed(): boolean {
+    return this.isEmpty && (this.#unfenced === undefined || this.#services.view.partitionOf(this.#replicaSetId) === undefined);
+  }
+
+  /** Calls `done` once, and later. */
+  add({ batch, jobs, bytes }: EncodedPart, { link, timeoutMs, onOverflow }: PartTerms, done: Part["done"]): Part {
+    const expire = (): void => this.#settle(part, part.isSent ? this.#unknown() : this.#notWritten(timeoutMs));
+    const part: Part = { batch, jobs, bytes, link, onOverflow, done, slot: undefined, isSent: false, expire };
+    part.slot = this.#services.deadlines.add(part, timeoutMs);
+    this.#parts.add(part);
+    this.#count(part, 1);
+    this.wasUsed = true;
+    if (this.#attempt === undefined) this.#services.schedule(this);
+    return part;
+  }
+
+  /** Refuses a part, unless it is sent. */
+  withdraw(part: Part, why: QuireError): void {
+    if (!part.isSent) this.#settle(part, why);
+  }
+
+  /** Ends a pause. Gives up waiting for a leader that has been replaced, because it may be frozen or cut off. */
+  wake(): void {
+    const term = this.#services.view.leader(this.#replicaSetId)?.term ?? 0;
+    if (this.#batch !== undefined && this.#attempt !== undefined && term > this.#attempt.leader.term) {
+      this.#batch.isInDoubt = true;
+      this.#endAttempt();
+    }
+    this.#pause?.cancel();
+    this.#pause = undefined;
+    if (!this.isEmpty) this.#services.schedule(this);
+  }
+
+  /** Begins an attempt if one is due. */
+  send(): void {
+    const { view, dataPlane } = this.#services;
+    if (this.#attempt !== undefined || this.#pause !== undefined || this.isEmpty) return;
+    if (view.partitionOf(this.#replicaSetId) === undefined) return this.failAll(topicDeleted(this.#at));
+    const leader = view.leader(this.#replicaSetId);
+    const remote = otherBroker(view, leader?.nodeId);
+    if (leader === undefined || (remote === undefined && leader.nodeId !== view.self)) return this.#pauseAfter(this.#lastError);
+    // A large part is always a batch of its own.
+    const next = this.#batch?.parts[0] ?? this.#parts.values().next().value;
+    const full = remote === undefined ? fullAdmissionFor(dataPlane, next?.batch.body.length ?? 0) : undefined;
+    if (full !== undefined) return this.#awaitMemory(full);
+    this.#batch ??= this.#nextBatch();
+    if (this.#batch !== undefined) this.#begin(this.#batch, leader, remote);
+    else if (!this.isEmpty) this.#pauseAfter(this.#services.producer.failure);
+  }
+
+  /** Refuses the parts that are not sent. The outcome of the others is unknown. */
+  failAll(why: QuireError): void {
+    this.#lastError = why;
+    this.#giveUp();
+    this.#pause?.cancel();
+    this.#pause = undefined;
+    for (const part of this.#parts) this.#settle(part, why);
+  }
+
+  /** Returns undefined if no part is left, or the producer has no id yet. */
+  #nextBatch(): Batch | undefined {
+    const { view, producer, deadlines, timeoutMs } = this.#services;
+    if (this.#epoch === undefined || this.#epoch.nextSequence > limits.sequenceMax - limits.batchRecords) this.#epoch = producer.newEpoch(this.#unfenced);
+    const parts = this.#epoch === undefined ? [] : this.#nextParts();
+    if (this.#epoch === undefined || parts.length === 0) return undefined;
+    const { identity, epoch: producerEpoch, nextSequence: baseSequence } = this.#epoch;
+    const { producerId } = identity;
+    const { batch: records, jobs } = joinParts(parts);
+    const { topic, partition } = this.#at;
+    const topicId = view.partitionOf(this.#replicaSetId)?.topic.topicId;
+    const request: ProduceRequest = {
+      topic,
+      topicId,
+      partition,
+      acks: "quorum",
+      timeoutMs,
+      batch: { ...records, producerId, producerEpoch, baseSequence },
+      jobs,
+    };
+    const batch: Batch = { parts, request, isInDoubt: false, slot: undefined, expire: () => this.#giveUp() };
+    batch.slot = deadlines.add(batch, timeoutMs);
+    for (const part of parts) part.isSent = true;
+    return batch;
+  }
+
+  #nextParts(): Part[] {
+    const { view, limits: broker } = this.#services;
+    const bytesMax = Math.min(writeLimits.sharedBatchBytes, filledBatchBytesOf(broker, view.topic(this.#at.topic)?.settings ?? broker));
+    const parts: Part[] = [];
+    let bytes = 0;
+    for (const part of this.#parts) {
+      if (parts.length >= this.#partsMax || (parts.length > 0 && bytes + part.bytes > bytesMax)) break;
+      if (part.link?.isRefused() === true) this.#settle(part, earlierWriteFailed(this.#at.topic));
+      else {
+        parts.push(part);
+        bytes += part.bytes;
+      }
+    }
+    return parts;
+  }
+
+  #begin(batch: Batch, leader: PartitionLeader, remote: BrokerInfo | undefined): void {
+    const { relay, dataPlane } = this.#services;
+    const attempt: Attempt = { leader, cancel() {} };
+    this.#attempt = attempt;
+    const done = (outcome: WrittenRecords | Error): void => {
+      if (this.#attempt !== attempt) return;
+      this.#attempt = undefined;
+      if (outcome instanceof Error) this.#failed(batch, toQuireError(outcome), remote === undefined);
+      else this.#written(batch, outcome);
+    };
+    try {
+      if (remote === undefined) dataPlane.produce(batch.request, done);
+      else attempt.cancel = relay.produce(remote, batch.request, done);
+    } catch (thrown) {
+      if (thrown instanceof InvariantError) throw thrown;
+      done(toQuireError(thrown));
+    }
+  }
+
+  #written({ parts, request }: Batch, result: WrittenRecords): void {
+    (this.#epoch as ProducerEpoch).nextSequence += request.batch.recordCount;
+    this.#unfenced = undefined;
+    this.#partsMax *= 2;
+    this.#pauseMs = PAUSE_MS_MIN;
+    this.#lastError = undefined;
+    const results = divideResult(parts, result);
+    for (const [at, part] of parts.entries()) this.#settle(part, results[at] as WrittenRecords);
+    this.#endBatch();
+  }
+
+  #failed(batch: Batch, error: QuireError, isLocal: boolean): void {
+    const { parts, isInDoubt, request } = batch;
+    const overflow = isInDoubt ? undefined : overflowOf(error, request.batch.recordCount);
+    if (overflow !== undefined) return this.#removeOverflow(parts, overflow, error);
+    const verdict = verdictOn({ error, isInDoubt, isShared: parts.length > 1, isLocal });
+    if (error.reason === "PRODUCER_FENCED") {
+      this.#services.producer.retire(request.batch.producerId);
+      // The partition refuses the earlier batches too, and perhaps every epoch that the id has left.
+      this.#epoch = undefined;
+      this.#unfenced = undefined;
+    }
+    switch (verdict) {
+      case "repeat":
+        batch.isInDoubt = true;
+        return this.#pauseAfter(error);
+      case "unknown":
+        // The error may be about the records of another client.
+        this.#lastError = undefined;
+        return this.#giveUp();
+      case "retry":
+      case "restart":
+        if (verdict === "restart") this.#epoch = undefined;
+        this.#pauseAfter(error);
+        return this.#endBatch();
+      case "split":
+        this.#partsMax = Math.ceil(parts.length / 2);
+        return this.#endBatch();
+      case "refuse":
+        for (const part of parts) this.#settle(part, error);
+        return this.#endBatch();
+      default:
+        return unreachable(verdict);
+    }
+  }
+
+  /** The remaining records keep their places at the head of the queue. */
+  #removeOverflow(parts: readonly Part[], overflow: Uint8Array, error: QuireError): void {
+    let first = 0;
+    for (const part of parts) {
+      const flags = overflow.subarray(first, first + part.batch.recordCount);
+      first += flags.length;
+      if (!flags.includes(1) || !this.#parts.has(part)) continue;
+      if (part.onOverflow === undefined || !flags.includes(0)) this.#settle(part, error);
+      else {
+        const positionsOf = (flag: number): number[] => [...flags.keys()].filter((position) => flags[position] === flag);
+        const { batch, jobs } = keptRecords(part, positionsOf(0));
+        Object.assign(part, { batch, jobs });
+        part.onOverflow(positionsOf(1), error);
+      }
+    }
+    this.#endBatch();
+  }
+
+  /** The batch may still reach the log. If the next one had the same sequence, the partition could take it for a repetition and drop its records. */
+  #giveUp(): void {
+    if (this.#batch === undefined) return;
+    this.#unfenced = this.#epoch;
+    const unknown = this.#unknown();
+    for (const part of this.#batch.parts) this.#settle(part, unknown);
+    this.#epoch = undefined;
+    this.#endAttempt();
+    this.#endBatch();
+  }
+
+  #endAttempt(): void {
+    this.#attempt?.cancel();
+    this.#attempt = undefined;
+  }
+
+  /** Parts without an outcome are still the first of the queue. */
+  #endBatch(): void {
+    const batch = this.#batch as Batch;
+    this.#batch = undefined;
+    batch.slot?.delete(batch);
+    for (const part of batch.parts) part.isSent = false;
+    if (this.isEmpty) this.#partsMax = Number.POSITIVE_INFINITY;
+    else this.#services.schedule(this);
+  }
+
+  #pauseAfter(error: QuireError | undefined): void {
+    this.#lastError = error;
+    this.#pause = this.#services.clock.after(this.#pauseMs, () => this.wake());
+    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
+  }
+
+  /** Waits in line with the Produce streams. They take freed memory at once, so an attempt after a pause would seldom find any. */
+  #awaitMemory(full: ProduceAdmission): void {
+    const { relay } = this.#services;
+    const cancel = full.onDrain(() => {
+      this.#pause = undefined;
+      this.send();
+      relay.flush();
+    });
+    this.#pause = { cancel };
+  }
+
+  /** Does nothing if the part has an outcome already. */
+  #settle(part: Part, outcome: Outcome): void {
+    if (!this.#parts.delete(part)) return;
+    part.slot?.delete(part);
+    this.#count(part, -1);
+    if (outcome instanceof QuireError) part.link?.fail();
+    part.done(outcome);
+  }
+
+  #count(part: Part, sign: 1 | -1): void {
+    const { memory } = this.#services;
+    const bytes = sign * (part.bytes + PART_BYTES);
+    this.#bytes += bytes;
+    // Not the size of the body, which shrinks if a length limit refuses some of its records.
+    if (isLarge(part.bytes)) memory.largeBytes += bytes;
+    else memory.bytes += bytes;
+  }
+
+  #unknown(): QuireError {
+    const { topic, partition } = this.#at;
+    const why = `no leader of ${topic}/${partition} has confirmed the records${this.#lastWords()}`;
+    return new QuireError("WRITE_OUTCOME_UNKNOWN", `${why}; they may or may not be written, so send them again only if duplicates do no harm`, {
+      details: { topic, partition },
+    });
+  }
+
+  #notWritten(timeoutMs: number): QuireError {
+    if (this.#lastError?.reason === "THROTTLED") return this.#lastError;
+    const { topic, partition } = this.#at;
+    const why = `no leader of ${topic}/${partition} has accepted the records within ${Math.round(timeoutMs)} ms${this.#lastWords()}`;
+    return new QuireError("QUORUM_UNAVAILABLE", `${why}; they are not written, so send them again`, { details: { topic, partition }, retryAfterMs: 500 });
+  }
+
+  #lastWords(): string {
+    return this.#lastError === undefined ? "" : ` (the last attempt ended with ${this.#lastError.reason})`;
+  }
+}
+
+const topicDeleted = ({ topic }: TopicPartition): QuireError =>
+  new QuireError("TOPIC_NOT_FOUND", `topic ${topic} was deleted while the records waited; send them again if it has been created again`, {
+    details: { topic },
+  });

@@ -1,0 +1,139 @@
+import { QuireError } from "../../../../base/errors.js";
+import type { ReplicaSetId } from "../../../../base/ids.js";
+import { writeLimits } from "../../../../base/limits.js";
+import type { Clock } from "../../../../base/ports.js";
+import type { SizeLimits } from "../../../../base/topics/size-limits.js";
+import type { DataPlane } from "../../../../core/broker/data-plane-port.js";
+import { Deadlines } from "../../../../core/broker/partition/deadlines.js";
+import type { ClusterView, PartitionInfo, ProducerInfo, ViewChange } from "../../../../core/cluster/view.js";
+import { WriteLines } from "./write-lines.js";
+import { WriteProducer } from "./write-producer.js";
+import { type QueueServices, WriteQueue } from "./write-queue.js";
+import type { WriteRelay } from "./write-relay.js";
+
+export interface WriterSettings {
+  readonly relay: WriteRelay;
+  readonly limits: SizeLimits;
+  /** The total size of the queues above which each session has only one write in progress. */
+  readonly bytesMax: number;
+  /** The longest wait of queued records. It must not exceed the time for which a partition remembers a producer, or a repeated batch could be written twice. */
+  readonly timeoutMs: number;
+}
+
+export interface WriterOptions extends WriterSettings {
+  readonly view: ClusterView;
+  readonly clock: Clock;
+  readonly dataPlane: Pick<DataPlane, "produce" | "inflightBytes" | "inflightBytesMax" | "onDrain" | "largeAdmission">;
+  /** Returns an unused producer id with which no client may write. */
+  takeProducerId(): Promise<ProducerInfo>;
+}
+
+/** The state of `write` on one broker: a queue for each partition in use, shared by all connections. Without queues, it has no timer and watches nothing. */
+export class Writer {
+  readonly lines = new WriteLines();
+  readonly limits: SizeLimits;
+  readonly timeoutMs: number;
+  readonly #services: QueueServices;
+  readonly #queues = new Map<ReplicaSetId, WriteQueue>();
+  #due = new Set<WriteQueue>();
+  #stopWatching: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(options: WriterOptions) {
+    this.limits = options.limits;
+    this.timeoutMs = options.timeoutMs;
+    const producer = new WriteProducer(options.takeProducerId, () => this.#wakeAll());
+    this.#services = {
+      ...options,
+      producer,
+      deadlines: new Deadlines(options.clock),
+      memory: { bytes: 0, largeBytes: 0 },
+      schedule: (queue) => this.#schedule(queue),
+    };
+  }
+
+  /** The memory of the records that have no outcome yet. */
+  get bytes(): number {
+    const { bytes, largeBytes } = this.#services.memory;
+    return bytes + largeBytes;
+  }
+
+  get isOverfull(): boolean {
+    const { memory, bytesMax } = this.#services;
+    return memory.bytes > bytesMax || memory.largeBytes > writeLimits.largeBytes;
+  }
+
+  /** @throws QuireError THROTTLED if there is no room for a further large write */
+  checkLargeRoom(): void {
+    const [bytes, limit] = [this.#services.memory.largeBytes, writeLimits.largeBytesMax];
+    if (bytes < limit) return;
+    const message = `large records of ${bytes} bytes wait for their leaders on this broker; the limit is ${limit}; try again in a moment`;
+    throw new QuireError("THROTTLED", message, { details: { bytes, limit }, retryAfterMs: 500 });
+  }
+
+  /** @throws QuireError SHUTTING_DOWN */
+  queueOf(topic: string, { partition, replicaSetId }: PartitionInfo): WriteQueue {
+    if (this.#isClosed) throw stopped();
+    let queue = this.#queues.get(replicaSetId);
+    if (queue === undefined) {
+      queue = new WriteQueue(this.#services, { topic, partition }, replicaSetId);
+      this.#queues.set(replicaSetId, queue);
+      this.#stopWatching ??= this.#watch();
+    }
+    return queue;
+  }
+
+  /** Gives every queued write its outcome, and refuses later ones. */
+  close(): void {
+    this.#isClosed = true;
+    for (const queue of this.#queues.values()) queue.failAll(stopped());
+    this.#queues.clear();
+    this.#freeIdle();
+    this.#services.deadlines.close();
+  }
+
+  /** The writes of one turn share a batch. Besides, the data plane does not append a batch that is proposed in the callback of the previous one. */
+  #schedule(queue: WriteQueue): void {
+    if (this.#due.size === 0) this.#services.clock.soon(() => this.#sendDue());
+    this.#due.add(queue);
+  }
+
+  #sendDue(): void {
+    const due = this.#due;
+    this.#due = new Set();
+    for (const queue of due) queue.send();
+    this.#services.relay.flush();
+  }
+
+  #watch(): () => void {
+    const { view, clock } = this.#services;
+    const unwatch = view.watch((change) => this.#viewChanged(change));
+    const timer = clock.every(writeLimits.idleMs, () => this.#freeIdle());
+    return () => {
+      unwatch();
+      timer.cancel();
+    };
+  }
+
+  #viewChanged({ all, leaders }: ViewChange): void {
+    if (all) this.#wakeAll();
+    else for (const replicaSetId of leaders) this.#queues.get(replicaSetId)?.wake();
+  }
+
+  #wakeAll(): void {
+    for (const queue of this.#queues.values()) queue.wake();
+  }
+
+  #freeIdle(): void {
+    for (const [replicaSetId, queue] of this.#queues) {
+      if (queue.mayBeFreed && !queue.wasUsed) this.#queues.delete(replicaSetId);
+      queue.wasUsed = false;
+    }
+    if (this.#queues.size > 0) return;
+    this.#stopWatching?.();
+    this.#stopWatching = undefined;
+  }
+}
+
+const stopped = (): QuireError =>
+  new QuireError("SHUTTING_DOWN", "this broker has stopped before the records were written; send them to another broker", { retryAfterMs: 100 });

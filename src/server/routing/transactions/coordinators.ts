@@ -1,0 +1,15 @@
+import type { CallContext } from "../../../base/call-context.js";
+import { COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.js";
+import { ensureInternalTopic } from "../internal-topics.js";
+import type { Routing } from "../routing.js";
+
+/**
+ * Creates the topic of the coordinators when a cluster has its first transaction.
+ *
+ * @throws QuireError FEATURE_LEVEL_UNSUPPORTED, NOT_READY, and the errors of creating a topic
+ */
+export async function ensureCoordinators(routing: Routing, context: CallContext): Promise<void> {
+  if (routing.view.topic(COORDINATOR_TOPIC) !== undefined) return;
+  routing.transactions.checkEnabled();
+  await ensureInternalTopic(routing, "create-coordinators", context);
+}

@@ -1,0 +1,47 @@
+import type { CallContext } from "../../../base/call-context.js";
+import { QuireError } from "../../../base/errors.js";
+import type { NodeId } from "../../../base/ids.js";
+import { coordinatorOf } from "../../../base/topics/coordinator-topic.js";
+import { mergeTransactions } from "../../../core/broker/transactions/merge-transactions.js";
+import type { Registration, ReportedTransaction, TransactionReport } from "../../../core/broker/transactions/transactions-port.js";
+import type { Routing } from "../routing.js";
+import { checkReady } from "../topics.js";
+import { askLeaders } from "./peer-requests.js";
+
+export interface ListedTransactions extends TransactionReport {
+  readonly open: readonly (ReportedTransaction & Pick<Registration, "description" | "timeoutMs">)[];
+  readonly unreportedBrokers: readonly NodeId[];
+}
+
+/** A broker that has not answered within this time counts as missing. */
+const REPORT_MS_MAX = 1_000;
+const UNDESCRIBED = { description: "", timeoutMs: 0 };
+
+/** Asks all brokers for their open transactions, and the coordinators for the descriptions of their producers. */
+export async function listTransactions(routing: Routing, context: CallContext): Promise<ListedTransactions> {
+  const { view, transactions } = routing;
+  checkReady(view);
+  transactions.checkEnabled();
+  const soon: CallContext = { ...context, remainingMs: () => Math.min(REPORT_MS_MAX, context.remainingMs() * 0.4) };
+  const brokers = view.brokers().map(({ nodeId }) => nodeId);
+  const answers = await Promise.all(brokers.map((nodeId) => reportOf(routing, nodeId, soon)));
+  const reports = answers.filter((report) => report !== undefined);
+  const { open, total } = mergeTransactions(reports.flatMap((report) => report.open));
+  const questions = open.map(({ producerId }) => ({ kind: "describe", ...coordinatorOf(producerId), producerId }) as const);
+  const producers = await Promise.all(askLeaders(routing, questions, soon));
+  const highest = (figure: "total" | "holdMsP50" | "holdMsP99"): number => Math.max(0, ...reports.map((report) => report[figure]));
+  return {
+    open: open.map((transaction, at) => ({ ...transaction, ...((producers[at] instanceof QuireError ? null : producers[at]) ?? UNDESCRIBED) })),
+    total: Math.max(total, highest("total")),
+    unreportedBrokers: brokers.filter((_, at) => answers[at] === undefined),
+    recentlyEnded: reports.reduce((sum, { recentlyEnded }) => sum + recentlyEnded, 0),
+    holdMsP50: highest("holdMsP50"),
+    holdMsP99: highest("holdMsP99"),
+  };
+}
+
+async function reportOf({ view, transactions, forwarder }: Routing, nodeId: NodeId, context: CallContext): Promise<TransactionReport | undefined> {
+  if (nodeId === view.self) return transactions.report();
+  const answer = forwarder.broker(nodeId, context)?.askTransactions({ kind: "report" });
+  return (await answer?.catch(() => undefined)) as TransactionReport | undefined;
+}

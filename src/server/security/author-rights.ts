@@ -1,0 +1,156 @@
+import { implied, type Permission, type RuleLists } from "../../base/access/access.js";
+import { isStoredName } from "../../base/access/access-names.js";
+import { type Author, type Authors, authorOf } from "../../base/access/authors.js";
+import { hasDenials } from "../../base/access/check-permissions.js";
+import type { Caller } from "../../base/call-context.js";
+import { QuireError } from "../../base/errors.js";
+import { AUTHORS_LEVEL } from "../../base/feature-level.js";
+import type { Clock, Metrics } from "../../base/ports.js";
+import type { IdentityView } from "../../core/cluster/access-info.js";
+import type { ClusterView } from "../../core/cluster/view.js";
+import type { Audit } from "./audit.js";
+import { isLockedOut } from "./logins/device-login.js";
+import { type RuleWaivers, WAIVER_HINT } from "./rule-waivers.js";
+import { listsAllow, ruleListsOf } from "./user-permissions.js";
+
+export type RouteKind = "binding" | "alternate-exchange" | "dead-letter-exchange" | "dead-letter-topic" | "schedule";
+
+/** A standing instruction to move records. */
+export interface AuthoredRoute {
+  readonly kind: RouteKind;
+  /** Names the object in a sentence. */
+  readonly title: string;
+  readonly authors: Authors;
+}
+
+/** The reason why a route does not work, for one version of the rules. */
+export interface Suspension {
+  /** Counts a refused move, and returns its error. */
+  refuse(): QuireError;
+}
+
+interface Reported extends Suspension {
+  lastMs: number;
+}
+
+interface AuthorRightsOptions {
+  readonly view: Pick<ClusterView, "access" | "featureLevel">;
+  readonly administrators: readonly string[];
+  readonly audit: Audit | undefined;
+  readonly waivers?: RuleWaivers | undefined;
+  readonly metrics: Metrics;
+  readonly clock: Clock;
+}
+
+/** The number of refusals that are remembered, so that a repeated one adds no line to the audit log. */
+const REPORTED_MAX = 10_000;
+/** A route counts as a problem for this time after a refusal. */
+const RECENT_MS = 300_000;
+const LISTED_MAX = 20;
+
+/** Expired credentials do not count, because a route outlasts the login with which it was declared. */
+export const isRemoved = (access: IdentityView, { user, credential }: Author): boolean =>
+  (credential !== undefined && isStoredName(user) && access.user(user) === undefined) || isLockedOut(access, user);
+
+export const rulesOfAuthor = (access: IdentityView, author: Author): RuleLists => ruleListsOf(access, { ...author, principal: author.user });
+
+/** Decides by the present rules whether the authors of a route may still use it, and reports the refusals. */
+export class AuthorRights {
+  readonly #options: AuthorRightsOptions;
+  /** By message, for one version of the rules. */
+  readonly #reported = new Map<string, Reported>();
+  #version = -1;
+
+  constructor(options: AuthorRightsOptions) {
+    this.#options = options;
+  }
+
+  /** Describes some of the routes that the present rules have recently stopped. */
+  get suspended(): string[] {
+    const { view, clock } = this.#options;
+    if (this.#version !== view.access.version) return [];
+    return [...this.#reported].flatMap(([message, { lastMs }]) => (clock.monotonicMs() - lastMs < RECENT_MS ? message : [])).slice(0, LISTED_MAX);
+  }
+
+  /** Returns the authors of a route that this caller declares. */
+  authorsFor(caller: Caller): Authors {
+    const { view, administrators } = this.#options;
+    const author = authorOf(caller);
+    return author === undefined || administrators.includes(author.user) || view.featureLevel < AUTHORS_LEVEL ? undefined : [author];
+  }
+
+  /** Whether one author has all the permissions. Reports nothing. */
+  allows(authors: Authors, needed: readonly Permission[]): boolean {
+    return authors?.some((author) => this.#missing(author, needed) === undefined) ?? true;
+  }
+
+  /** Like `allows`, but applies waivers. */
+  works(authors: Authors, needed: readonly Permission[]): boolean {
+    return this.allows(authors, needed) || (this.#options.waivers !== undefined && this.#isWaivable(authors, needed));
+  }
+
+  /** Whether an implied permission can make a difference for these authors. */
+  hasDenials(authors: Authors): boolean {
+    return authors?.some((author) => hasDenials({ ruleLists: rulesOfAuthor(this.#options.view.access, author) })) === true;
+  }
+
+  /** Like `works`, for a move. Counts a refusal. */
+  refusal(route: AuthoredRoute, needed: readonly Permission[]): QuireError | undefined {
+    return this.suspension(route, needed)?.refuse();
+  }
+
+  /** Like `works`, for a caller that remembers the result. Reports a waiver, and audits a suspension once for each version of the rules. */
+  suspension({ kind, title, authors }: AuthoredRoute, needed: readonly Permission[]): Suspension | undefined {
+    const [author] = authors ?? [];
+    const lacking = author && this.#missing(author, needed);
+    if (author === undefined || lacking === undefined || this.allows(authors, needed)) return undefined;
+    const { view, audit, waivers } = this.#options;
+    const { user } = author;
+    const [caller, use] = [
+      { principal: user, address: "" },
+      { method: kind, route: title },
+    ];
+    const isWaivable = this.#isWaivable(authors, needed);
+    if (isWaivable && waivers !== undefined) return void waivers.report(caller, use, lacking);
+    if (this.#version !== view.access.version || this.#reported.size >= REPORTED_MAX) this.#reported.clear();
+    this.#version = view.access.version;
+    // A denial comes first, because no other change would resume the route.
+    const { operation, resource, name } = this.#missing(author, needed.map(implied)) ?? lacking;
+    const cause = isRemoved(view.access, author) ? "is deleted or locked out" : `may not ${operation} ${resource} ${JSON.stringify(name)}`;
+    const message = `${title} is suspended, because its author ${user} ${cause}`;
+    const known = this.#reported.get(message);
+    if (known !== undefined) return known;
+    audit?.({ event: "denied", caller, fields: { ...use, operation, resource, name } });
+    const remedy = `restore the permission, or declare it again as a user who has it${isWaivable ? `; ${WAIVER_HINT}` : ""}`;
+    const reported = this.#counting(kind, new QuireError("PERMISSION_DENIED", `${message}; ${remedy}`, { details: { user, operation, resource, name } }));
+    this.#reported.set(message, reported);
+    return reported;
+  }
+
+  #counting(route: RouteKind, error: QuireError): Reported {
+    const { metrics, clock } = this.#options;
+    const counter = metrics.counter("quire_denied_moves_total", { route });
+    const reported = {
+      lastMs: clock.monotonicMs(),
+      refuse(): QuireError {
+        counter.add();
+        reported.lastMs = clock.monotonicMs();
+        return error;
+      },
+    };
+    return reported;
+  }
+
+  /** Whether an author only lacks rules that allow the permissions. Locking a device out is a denial. */
+  #isWaivable(authors: Authors, needed: readonly Permission[]): boolean {
+    const undenied = needed.map(implied);
+    return authors?.some((author) => !isLockedOut(this.#options.view.access, author.user) && this.#missing(author, undenied) === undefined) ?? true;
+  }
+
+  #missing(author: Author, needed: readonly Permission[]): Permission | undefined {
+    const { view, administrators } = this.#options;
+    if (administrators.includes(author.user)) return undefined;
+    const [lists, isGone] = [rulesOfAuthor(view.access, author), isRemoved(view.access, author)];
+    return needed.find((permission) => (isGone && permission.isImplied !== true) || !listsAllow(lists, permission));
+  }
+}

@@ -1,0 +1,82 @@
+import { QuireError } from "../../../base/errors.js";
+import type { Clock } from "../../../base/ports.js";
+import { delay } from "../../../base/waiting.js";
+import { FailureCounts } from "./failure-counts.js";
+import { RecentMap } from "./recent-map.js";
+
+/** Delayed calls count towards the broker's limit of calls in progress, so strangers may occupy only a part of it. */
+const HELD_PER_SOURCE_MAX = 100;
+const HELD_MAX = 2_000;
+const SOURCES_KEPT = 10_000;
+
+/** Slows down the sources of failed logins, and the guessing of a user's password from many sources. It never refuses a login because of its user. */
+export class LoginThrottle {
+  readonly #clock: Clock;
+  readonly #bySource: FailureCounts;
+  readonly #byUser: FailureCounts;
+  /** The failures that are no guesses, by source. */
+  readonly #mistakes: FailureCounts;
+  /** Whether a source has waited since its last wrong guess. */
+  readonly #hasWaited = new RecentMap<boolean>(SOURCES_KEPT);
+  readonly #heldBySource = new Map<string, number>();
+  #held = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#bySource = new FailureCounts(clock);
+    this.#mistakes = new FailureCounts(clock);
+    this.#byUser = new FailureCounts(clock);
+  }
+
+  /** @param user identifies the name that was presented with a password, whether or not such a user exists */
+  failed(source: string, user: string): void {
+    this.#bySource.add(source);
+    this.#byUser.add(user);
+    this.#hasWaited.set(source, false);
+  }
+
+  /**
+   * Waits as long as the recent guesses of the source, or for the user, demand. A source has one check at a time, so one wait after each wrong guess limits its
+   * rate of guesses. A wait before every check would also limit the correct passwords of a fleet behind that address.
+   */
+  async delay(source: string, user: string): Promise<void> {
+    const delayMs = Math.max(this.#hasWaited.get(source) === true ? 0 : this.#bySource.delayMs(source), this.#byUser.delayMs(user));
+    if (delayMs === 0) return;
+    await delay(this.#clock, delayMs);
+    this.#hasWaited.set(source, true);
+  }
+
+  /**
+   * Delays a refusal that is no guess: that of a token, a certificate, a JWT, or a password that was refused before. The delay limits the lines of the audit
+   * log, and holds up no other login. @throws QuireError THROTTLED if too many refusals are waiting
+   */
+  async delayRefusal(source: string): Promise<void> {
+    this.#mistakes.add(source);
+    const delayMs = Math.max(this.#bySource.delayMs(source), this.#mistakes.delayMs(source));
+    if (delayMs > 0) await this.#hold(`refusals of ${source}`, () => delay(this.#clock, delayMs));
+  }
+
+  /** Runs a check that may wait. @throws QuireError THROTTLED if the source is slowed down and too many checks of such sources are waiting */
+  hold<Result>(source: string, check: () => Promise<Result>): Promise<Result> {
+    return this.#bySource.delayMs(source) === 0 && this.#mistakes.delayMs(source) === 0 ? check() : this.#hold(source, check);
+  }
+
+  async #hold<Result>(source: string, check: () => Promise<Result>): Promise<Result> {
+    if ((this.#heldBySource.get(source) ?? 0) >= HELD_PER_SOURCE_MAX || this.#held >= HELD_MAX) {
+      throw new QuireError("THROTTLED", "too many logins from this address have failed; check the credentials, and try again later", { retryAfterMs: 1_000 });
+    }
+    this.#count(source, 1);
+    try {
+      return await check();
+    } finally {
+      this.#count(source, -1);
+    }
+  }
+
+  #count(source: string, change: number): void {
+    const held = (this.#heldBySource.get(source) ?? 0) + change;
+    this.#held += change;
+    if (held === 0) this.#heldBySource.delete(source);
+    else this.#heldBySource.set(source, held);
+  }
+}

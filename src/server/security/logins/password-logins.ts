@@ -1,0 +1,190 @@
+import { createHmac } from "node:crypto";
+import { QuireError } from "../../../base/errors.js";
+import { accessLimits } from "../../../base/limits.js";
+import { onAbort } from "../../../base/on-abort.js";
+import type { Clock } from "../../../base/ports.js";
+import { secretBytes } from "../../../base/system-ports.js";
+import type { StoredPassword } from "../../../core/cluster/access-info.js";
+import { FailureCounts } from "./failure-counts.js";
+import { FairQueue } from "./fair-queue.js";
+import { deriveImported } from "./imported-password.js";
+import { keyDerivations } from "./key-derivations.js";
+import type { Login, LoginConnection, PasswordCredentials, ScramCredentials } from "./login.js";
+import type { LoginThrottle } from "./login-throttle.js";
+import { RecentMap } from "./recent-map.js";
+import { isSameSecret } from "./same-secret.js";
+import { deriveVerifier, newParameters, parametersOf, type ScramParameters } from "./scram.js";
+import { sourceOf } from "./source-of.js";
+import { type Identities, passwordLogin, validPasswords } from "./stored-logins.js";
+
+const PASSWORDS_KEPT = accessLimits.users;
+const MISTAKES_KEPT = 10_000;
+
+/** A check that concurrent calls from one source share. */
+interface Attempt {
+  callers: number;
+  readonly verifier: Promise<string | undefined>;
+}
+
+/**
+ * Checks passwords. A source has one attempt at a time, which first waits for the throttle. A cache replaces PBKDF2 for correct passwords.
+ *
+ * An immediate answer from the cache tells a guesser that the password is correct, and a missing one that it is wrong. Only a connection or a source that has
+ * logged in as the user before, and has sent few other passwords for this user, therefore gets an answer without an attempt.
+ */
+export class PasswordLogins {
+  readonly #identities: Identities;
+  readonly #throttle: LoginThrottle;
+  readonly #digestKey = secretBytes(32);
+  /** Used for a user without a password, so that the refusal takes the same time. */
+  readonly #decoy = newParameters("sha256");
+  /** The verifiers of passwords that were correct, by the digest of user and password. */
+  readonly #verifiers = new RecentMap<string>(PASSWORDS_KEPT);
+  /** The pairs of source and user that have logged in. */
+  readonly #pairs = new RecentMap<true>(PASSWORDS_KEPT);
+  /** Count the passwords that were not in the cache, by source and user, and by connection and user. */
+  readonly #pairMisses: FailureCounts;
+  readonly #connectionMisses: FailureCounts;
+  /** The failed attempts, with the stored password at their time. A device with an outdated password repeats one for ever, which is no further guess. */
+  readonly #mistakes = new RecentMap<StoredPassword | "none">(MISTAKES_KEPT);
+  readonly #attempts = new Map<string, Attempt>();
+  readonly #turns = new FairQueue({ runningMax: 1_000, waitingMax: 2_000, waitingPerSourceMax: 200 });
+
+  constructor(identities: Identities, throttle: LoginThrottle, clock: Clock) {
+    this.#identities = identities;
+    this.#throttle = throttle;
+    this.#pairMisses = new FailureCounts(clock);
+    this.#connectionMisses = new FailureCounts(clock);
+  }
+
+  /** Returns the login if it needs no attempt. */
+  cached(credentials: PasswordCredentials, { address, seen }: LoginConnection): Login | undefined {
+    const { user } = credentials;
+    const digest = this.#digestOf(credentials);
+    const login = this.#loginOf(credentials, this.#verifiers.get(digest));
+    if (login !== undefined && seen.has(login.key) && this.#connectionMisses.delayMs(`${address} ${user}`) === 0) return login;
+    const source = sourceOf(address);
+    const pair = `${source} ${user}`;
+    const isKnownPair = this.#pairs.get(pair) !== undefined;
+    if (login !== undefined) return isKnownPair && this.#pairMisses.delayMs(pair) === 0 ? login : undefined;
+    if (this.#identities.access.user(user) === undefined || this.#attempts.has(this.#attemptKey(credentials, source))) return undefined;
+    this.#connectionMisses.add(`${address} ${user}`);
+    if (isKnownPair) this.#pairMisses.add(pair);
+    return undefined;
+  }
+
+  /** Whether the source has sent this wrong password before. Its attempt still takes a turn, because a quick answer would reveal the mistakes of neighbours. */
+  isKnownMistake(credentials: PasswordCredentials, source: string): boolean {
+    return this.#mistakes.get(this.#attemptKey(credentials, source)) === this.#storedFor(credentials);
+  }
+
+  /** Every change replaces the object, whereas a password keeps its id when it gets a second verifier. */
+  #storedFor({ user }: PasswordCredentials): StoredPassword | "none" {
+    return this.#identities.access.user(user)?.password ?? "none";
+  }
+
+  /** Returns undefined for a wrong password or an unknown user, and counts the failure. @throws QuireError THROTTLED, CANCELLED */
+  async attempt(credentials: PasswordCredentials, source: string, signal: AbortSignal): Promise<Login | undefined> {
+    signal.throwIfAborted();
+    const key = this.#attemptKey(credentials, source);
+    const attempt: Attempt = this.#attempts.get(key) ?? {
+      callers: 0,
+      verifier: this.#turns.run(source, () => this.#verify(credentials, source, attempt)).finally(() => this.#attempts.delete(key)),
+    };
+    this.#attempts.set(key, attempt);
+    attempt.callers += 1;
+    const forget = onAbort(signal, () => {
+      attempt.callers -= 1;
+    });
+    return this.#loginOf(credentials, await attempt.verifier.finally(forget));
+  }
+
+  /** Returns the salt and the iterations for a SCRAM login. A name without a password gets made-up ones, which stay the same until the broker stops. */
+  scramParameters(user: string, hash: ScramParameters["hash"]): ScramParameters {
+    const madeUp = createHmac("sha256", this.#digestKey).update(`salt ${hash} ${user}`).digest();
+    const verifier = validPasswords(this.#identities, user)[0]?.[hash];
+    return verifier ? parametersOf(verifier) : newParameters(hash, madeUp);
+  }
+
+  /** Like `cached`, for a SCRAM proof. Without it, a guesser anywhere would make each connection of the user wait. */
+  provenAtOnce(credentials: ScramCredentials, { address }: LoginConnection): Login | undefined {
+    const pair = `${sourceOf(address)} ${credentials.user}`;
+    if (this.#pairs.get(pair) === undefined || this.#pairMisses.delayMs(pair) > 0) return undefined;
+    const login = this.#provenLogin(credentials);
+    if (login === undefined) this.#pairMisses.add(pair);
+    return login;
+  }
+
+  /** Like `attempt`, for a SCRAM proof. It is cheap to check, but it is a guess like any other, and takes the same turns. */
+  prove(credentials: ScramCredentials, source: string, signal: AbortSignal): Promise<Login | undefined> {
+    return this.#turns.run(source, async () => {
+      signal.throwIfAborted();
+      const user = this.#digestOf({ user: credentials.user, password: "" });
+      await this.#throttle.delay(source, user);
+      const login = this.#provenLogin(credentials);
+      if (login === undefined) this.#throttle.failed(source, user);
+      else this.#pairs.set(`${source} ${credentials.user}`, true);
+      return login;
+    });
+  }
+
+  /** A call does not share an attempt that began before the user's password changed, because that attempt may have used the old salt. */
+  #attemptKey(credentials: PasswordCredentials, source: string): string {
+    return `${source} ${this.#digestOf(credentials)} ${this.#identities.access.user(credentials.user)?.password?.id}`;
+  }
+
+  async #verify(credentials: PasswordCredentials, source: string, attempt: Attempt): Promise<string | undefined> {
+    if (attempt.callers === 0) throw new QuireError("CANCELLED", "the call ended before its password was checked");
+    // The digest has a fixed size, and hides a password that was typed in place of the name.
+    const user = this.#digestOf({ user: credentials.user, password: "" });
+    await this.#throttle.delay(source, user);
+    const [key, stored] = [this.#attemptKey(credentials, source), this.#storedFor(credentials)];
+    if (this.#mistakes.get(key) === stored) return undefined;
+    const digest = this.#digestOf(credentials);
+    const known = this.#verifiers.get(digest);
+    const verifier = this.#loginOf(credentials, known) === undefined ? await keyDerivations.run(source, () => this.#derive(credentials)) : known;
+    if (verifier === undefined) {
+      this.#throttle.failed(source, user);
+      this.#mistakes.set(key, stored);
+      return undefined;
+    }
+    this.#verifiers.set(digest, verifier);
+    this.#pairs.set(`${source} ${credentials.user}`, true);
+    return verifier;
+  }
+
+  /** Returns the verifier of a correct password. The two passwords of a rotation usually have the same salt, and then need one derivation. */
+  async #derive(credentials: PasswordCredentials): Promise<string | undefined> {
+    const valid = validPasswords(this.#identities, credentials.user);
+    const imported = valid.flatMap((password) => password.imported ?? []);
+    for (const each of imported) {
+      const verifier = await deriveImported(credentials.password, each);
+      if (this.#loginOf(credentials, verifier) !== undefined) return verifier;
+    }
+    const stored = valid
+      .flatMap(({ sha256, sha512, isSeparate }) => (isSeparate ? [sha256, sha512] : [sha256]))
+      .flatMap((verifier) => (verifier === undefined ? [] : parametersOf(verifier)));
+    const bySalt = new Map((stored.length + imported.length === 0 ? [this.#decoy] : stored).map((parameters) => [JSON.stringify(parameters), parameters]));
+    for (const parameters of bySalt.values()) {
+      const verifier = await deriveVerifier(credentials.password, parameters);
+      if (this.#loginOf(credentials, verifier) !== undefined) return verifier;
+    }
+    return undefined;
+  }
+
+  #provenLogin({ user, hash, proves }: ScramCredentials): Login | undefined {
+    return passwordLogin(this.#identities, user, (password) => password[hash] !== undefined && proves(password[hash]));
+  }
+
+  #loginOf({ user }: PasswordCredentials, verifier: string | undefined): Login | undefined {
+    if (verifier === undefined) return undefined;
+    return passwordLogin(this.#identities, user, ({ sha256 = "", sha512 = "", imported }) =>
+      imported === undefined ? isSameSecret(sha256, verifier) || isSameSecret(sha512, verifier) : isSameSecret(imported, verifier),
+    );
+  }
+
+  /** The digest has a secret key, so the time of a lookup says nothing about a password. */
+  #digestOf({ user, password }: Omit<PasswordCredentials, "kind">): string {
+    return createHmac("sha256", this.#digestKey).update(`${user.length} ${user}${password}`).digest("base64");
+  }
+}

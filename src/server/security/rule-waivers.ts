@@ -1,0 +1,35 @@
+import type { Permission } from "../../base/access/access.js";
+import type { Caller } from "../../base/call-context.js";
+import type { Logger } from "../../base/ports.js";
+import type { Audit } from "./audit.js";
+
+/** Ends a refusal that the setting would have prevented. */
+export const WAIVER_HINT = "release 0.3.0 needed no rule for this, and auth.strictRules: false makes it a warning";
+
+/** The number of waivers that are remembered, so that a repeated one adds no line. */
+const REPORTED_MAX = 10_000;
+
+/** Reports the missing rules that `auth.strictRules: false` tolerates. A broker with strict rules has no such object. */
+export class RuleWaivers {
+  readonly #audit: Audit;
+  readonly #logger: Logger;
+  readonly #reported = new Set<string>();
+
+  constructor(audit: Audit, logger: Logger) {
+    this.#audit = audit;
+    this.#logger = logger;
+  }
+
+  /** @param use names the call or the route that lacks the permission */
+  report(caller: Caller, use: { readonly method: string; readonly route?: string }, { operation, resource, name }: Permission): void {
+    const fields = { ...use, operation, resource, name };
+    const key = JSON.stringify([caller.principal, fields]);
+    if (this.#reported.has(key)) return;
+    if (this.#reported.size >= REPORTED_MAX) this.#reported.clear();
+    this.#reported.add(key);
+    this.#audit({ event: "waived", caller, fields });
+    // The logger uses the field `name` itself.
+    const lack = { user: caller.principal, ...use, permission: `${operation} ${resource} ${name}`.trimEnd() };
+    this.#logger.warn(lack, "a missing rule is tolerated; add it before you set auth.strictRules: true");
+  }
+}

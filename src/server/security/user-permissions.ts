@@ -1,0 +1,124 @@
+import { type AccessRule, allows, implied, type Permission, type Permissions, principalsOf, type RuleLists } from "../../base/access/access.js";
+import type { Caller } from "../../base/call-context.js";
+import { QuireError } from "../../base/errors.js";
+import { limits } from "../../base/limits.js";
+import { onAbort } from "../../base/on-abort.js";
+import type { IdentityView } from "../../core/cluster/access-info.js";
+import { isShared, withoutShare } from "../../protocols/mqtt/model/names.js";
+import { allowsName, deniesPartOf, placeholdersOf } from "./name-rules.js";
+import { roleDenials } from "./role-denials.js";
+import { findRules } from "./rule-index.js";
+import { WAIVER_HINT } from "./rule-waivers.js";
+
+export interface UserPermissionsOptions {
+  readonly access: IdentityView;
+  readonly caller: Caller & { readonly principal: string };
+  /** Its signal ends the calls of `watch`. */
+  readonly call: { readonly signal: AbortSignal };
+  /** Called with each error that `refusal` returns. */
+  denied(error: QuireError): void;
+  /** Called with each waivable permission that no rule allows or denies. Returns whether the call may go on. */
+  waive?(permission: Permission): boolean;
+}
+
+/** The permissions of a user during one call. They follow the rules in the cluster metadata. */
+export class UserPermissions implements Permissions {
+  readonly #options: UserPermissionsOptions;
+  #version = -1;
+  /** One list for each of the user's principals that has rules. The array is replaced only when these rules change. */
+  #ruleLists: RuleLists = [];
+
+  constructor(options: UserPermissionsOptions) {
+    this.#options = options;
+  }
+
+  get rules(): readonly AccessRule[] {
+    return this.ruleLists.flat();
+  }
+
+  allows(permission: Permission): boolean {
+    return permission.resource === "mqtt" ? this.#allowsName(permission) : listsAllow(this.ruleLists, permission);
+  }
+
+  refusal(needed: readonly Permission[]): QuireError | undefined {
+    if (needed.every((permission) => this.allows(permission))) return undefined;
+    const { caller } = this.#options;
+    // A call that is refused anyway reports no waiver.
+    const firm = needed.find((permission) => !this.allows(permission.isWaivable ? implied(permission) : permission));
+    const missing = firm ?? needed.find((permission) => !this.allows(permission) && this.#options.waive?.(permission) !== true);
+    if (missing === undefined) return undefined;
+    const hint = firm === undefined ? `; ${WAIVER_HINT}` : "";
+    const error = permissionDenied(caller, missing, hint);
+    this.#options.denied(error);
+    const isHidden = missing.via !== undefined && !this.allows({ ...missing, operation: "describe" });
+    return isHidden ? permissionDenied(caller, { ...missing, name: "" }, hint) : error;
+  }
+
+  watch(changed: () => void): () => void {
+    const { access, call } = this.#options;
+    const { signal } = call;
+    if (signal.aborted) return () => {};
+    let known = this.ruleLists;
+    const unwatch = access.watch(() => {
+      if (this.ruleLists === known) return;
+      known = this.ruleLists;
+      changed();
+    });
+    const unlisten = onAbort(signal, unwatch);
+    return () => {
+      unlisten();
+      unwatch();
+    };
+  }
+
+  get ruleLists(): RuleLists {
+    const { access, caller } = this.#options;
+    if (access.version === this.#version) return this.#ruleLists;
+    this.#version = access.version;
+    const lists = ruleListsOf(access, caller);
+    if (lists.length !== this.#ruleLists.length || lists.some((rules, at) => rules !== this.#ruleLists[at])) this.#ruleLists = lists;
+    return this.#ruleLists;
+  }
+
+  #allowsName({ operation, name, clientId = "" }: Permission): boolean {
+    if (operation !== "read" && operation !== "write") return false;
+    const values = placeholdersOf(this.#options.caller.principal, clientId);
+    if (operation === "write" || !isShared(name)) return allowsName(this.ruleLists, operation, name, values);
+    // A member that may not receive some of its group's messages would discard them for all members.
+    return allowsName(this.ruleLists, operation, withoutShare(name), values) && !deniesPartOf(this.ruleLists, withoutShare(name), values);
+  }
+}
+
+/** Not for the resource `mqtt`. */
+export function listsAllow(lists: RuleLists, permission: Permission): boolean {
+  const found: AccessRule[] = [];
+  for (const rules of lists) findRules(rules, permission, found);
+  return allows(found, permission);
+}
+
+export function ruleListsOf(access: IdentityView, caller: Omit<UserPermissionsOptions["caller"], "address">): RuleLists {
+  const principals = principalsOf(caller.principal, caller.roles ?? access.rolesOf(caller.principal));
+  const ofUnknownRoles = caller.hasUnknownRoles ? roleDenials(access) : [];
+  // `filter` reserves room for 17 elements, and the copy has none to spare. Each MQTT connection keeps such an array.
+  return [...principals.map((principal) => access.rulesOf(principal)), ofUnknownRoles].filter(({ length }) => length > 0).slice();
+}
+
+function mqttAction(operation: Permission["operation"], name: string): string {
+  if (operation !== "read") return `publish to the MQTT name ${JSON.stringify(name)}`;
+  return `subscribe to the MQTT filter ${JSON.stringify(name)}: one rule must allow all its names${isShared(name) ? ", and no rule may deny any of them" : ""}`;
+}
+
+export function permissionDenied(
+  { principal: user, hasUnknownRoles }: UserPermissionsOptions["caller"],
+  { operation, resource, name: given, via, why }: Permission,
+  hint = "",
+): QuireError {
+  // The name is not checked yet, and may be as long as a request.
+  const name = given.slice(0, limits.topicNameLength + 1);
+  const named = name === "" && via !== undefined ? `the ${resource} of ${via}` : `${resource} ${JSON.stringify(name)}`;
+  const object = resource === "cluster" ? "the cluster" : named;
+  const action = resource === "mqtt" ? mqttAction(operation, name) : `${operation} ${object}`;
+  const note = hasUnknownRoles ? "; its JWT does not list its roles (jwt.rolesClaim, jwt.missingRoles), so the denials of all roles apply" : "";
+  const message = `user ${user} may not ${action}${why === undefined ? "" : `: ${why}`}${note}; "quire whoami" shows its rules, and an administrator changes them with "quire rule"${hint}`;
+  return new QuireError("PERMISSION_DENIED", message, { details: { user, operation, resource, name } });
+}

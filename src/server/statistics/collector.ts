@@ -1,0 +1,94 @@
+import { toQuireError } from "../../base/errors.js";
+import type { NodeId } from "../../base/ids.js";
+import type { Clock } from "../../base/ports.js";
+import { runSliced } from "../../core/broker/groups/sliced.js";
+import type { GroupsView } from "../../core/cluster/group-info.js";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
+import type { ClusterView } from "../../core/cluster/view.js";
+import type { BrokerReport } from "./broker-report.js";
+import { Placements } from "./placements.js";
+import { combine, type Snapshot } from "./snapshot.js";
+
+export interface CollectorOptions {
+  readonly view: ClusterView;
+  readonly groups: GroupsView;
+  /** Returns all queue groups, sorted by topic and name. */
+  readonly queues: () => readonly QueueGroupInfo[];
+  /** Requests the report of a connected broker, which may be this one. Fails after about a second if the broker does not answer. */
+  readonly ask: (broker: NodeId) => Promise<BrokerReport>;
+  readonly clock: Clock;
+}
+
+/** The time for which a snapshot is used again. */
+const FRESH_MS = 1_000;
+
+/** The last request to a broker. */
+interface Asked {
+  /** Undefined while the answer is missing. */
+  report: BrokerReport | undefined;
+  running: Promise<void> | undefined;
+  /** Whether the last request failed. Further requests are sent, but nothing waits for them. */
+  hasFailed: boolean;
+  /** When the first of the requests ended that got no answer. A broker that starts or runs an older release refuses the request, and is not silent. */
+  silentSinceMs: number | undefined;
+}
+
+/** Collects the reports of all connected brokers, at most once per second and only when somebody asks. All requests share the result. */
+export class Collector {
+  readonly #options: CollectorOptions;
+  readonly #placements: Placements;
+  readonly #asked = new Map<NodeId, Asked>();
+  #snapshot: Promise<Snapshot> | undefined;
+  #beganMs = 0;
+  #isRunning = false;
+
+  constructor(options: CollectorOptions) {
+    this.#options = options;
+    this.#placements = new Placements(options.view);
+  }
+
+  snapshot(): Promise<Snapshot> {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (this.#snapshot !== undefined && (this.#isRunning || nowMs - this.#beganMs < FRESH_MS)) return this.#snapshot;
+    this.#beganMs = nowMs;
+    this.#isRunning = true;
+    this.#snapshot = this.#collect().finally(() => {
+      this.#isRunning = false;
+    });
+    return this.#snapshot;
+  }
+
+  async #collect(): Promise<Snapshot> {
+    const { view, groups, queues, clock } = this.#options;
+    for (const nodeId of this.#asked.keys()) if (!view.isAlive(nodeId)) this.#asked.delete(nodeId);
+    await Promise.all(view.brokers().map(({ nodeId }) => (view.isAlive(nodeId) ? this.#ask(nodeId) : undefined)));
+    const measuredMs = clock.wallMs();
+    const placements = await runSliced(clock, this.#placements.all());
+    const brokers = view.brokers().map((info) => {
+      const isAlive = view.isAlive(info.nodeId);
+      const asked = isAlive ? this.#asked.get(info.nodeId) : undefined;
+      return { info, isAlive, report: asked?.report, silentSinceMs: asked?.silentSinceMs };
+    });
+    const { self, controller } = view;
+    return await runSliced(clock, combine({ measuredMs, self, controller, brokers, placements, groups: groups.groups(), queues: queues() }));
+  }
+
+  /** Requests a new report. Resolves at once if the broker did not answer the last request, so that a paused broker delays only one collection. */
+  async #ask(nodeId: NodeId): Promise<void> {
+    const asked = this.#asked.get(nodeId) ?? { report: undefined, running: undefined, hasFailed: false, silentSinceMs: undefined };
+    this.#asked.set(nodeId, asked);
+    const ended = (report: BrokerReport | undefined, error?: unknown): void => {
+      asked.report = report;
+      asked.running = undefined;
+      asked.hasFailed = report === undefined;
+      if (error === undefined || toQuireError(error).reason !== "DEADLINE") asked.silentSinceMs = undefined;
+      else {
+        asked.silentSinceMs ??= this.#options.clock.wallMs();
+        // Without a new request, the broker would count as silent until the next collection.
+        if (this.#options.view.isAlive(nodeId)) this.#ask(nodeId).catch(() => undefined);
+      }
+    };
+    asked.running ??= this.#options.ask(nodeId).then(ended, (error: unknown) => ended(undefined, error));
+    if (!asked.hasFailed) await asked.running;
+  }
+}

@@ -1,0 +1,126 @@
+import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.js";
+import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.js";
+import { formatDuration, plural } from "../../../base/text/format.js";
+import { describeObject } from "../../../protocols/amqp/model/amqp-refusals.js";
+import { amqpQueueCommand } from "../../../protocols/amqp/model/queue-parts.js";
+import type { QueueProgress } from "../queue-progress.js";
+import type { Findings } from "./findings.js";
+import type { Problem } from "./problem.js";
+
+/** Applications stop and start workers, for example for a new release. */
+const NO_WORKER_MS = 60_000;
+/** After a change of leaders, workers need this time to connect again. */
+const RESUME_MS = 10_000;
+/** Dead letters stop being a problem when none has arrived for this time, because some groups keep theirs for weeks. */
+const DEAD_LETTER_MS = 900_000;
+
+type Finding = Omit<Problem, "topic" | "group">;
+
+/** A group with the words that name it in a sentence and in a command. */
+interface Subject extends QueueProgress {
+  readonly title: string;
+  readonly words: string;
+}
+
+/** Finds queue groups whose jobs do not run, or end as dead letters. Long waits are a problem of their own only if no other explains them. */
+export function* queueProblems(findings: Findings): Iterable<Problem> {
+  for (const progress of findings.now.queues) {
+    if (progress.waiting + progress.dead + progress.fullPartitions === 0) continue;
+    const { topic, name, settings } = progress.info;
+    const queue = { ...progress, title: `Queue group ${name} of topic ${topic}`, words: `${name} --topic ${topic}` };
+    const stopped = abandoned(queue, findings) ?? (settings.paused ? undefined : (noWorker(queue, findings) ?? full(queue, findings)));
+    const isExplained = settings.paused || stopped !== undefined || queue.heldKeys > 0;
+    const found = [stopped, isExplained ? undefined : behind(queue, findings), keysHeld(queue, findings) ?? deadLetters(queue, findings)];
+    for (const finding of found) if (finding !== undefined) yield { ...finding, topic, group: name };
+  }
+}
+
+const waits = (count: number): string => plural(count, "job waits", "jobs wait");
+
+const deletion = ({ amqp }: Subject["info"], words: string): string => (amqp === undefined ? `quire queue delete ${words}` : amqpQueueCommand("delete", amqp));
+
+/** Warns from a fifth of the time on, also about a paused group. */
+function abandoned({ info, title, words, unusedSinceMs }: Subject, { now }: Findings): Finding | undefined {
+  const { abandonAfterMs = 0 } = info.settings;
+  if (unusedSinceMs === undefined || abandonAfterMs === 0) return undefined;
+  const unusedMs = now.measuredMs - unusedSinceMs;
+  if (unusedMs < abandonAfterMs / 5) return undefined;
+  const effect = unusedMs < abandonAfterMs ? `in ${formatDuration(abandonAfterMs - unusedMs)}, retention begins to discard` : "retention now discards";
+  return {
+    kind: "QUEUE_ABANDONED",
+    summary: `${title} has had no worker for ${formatDuration(unusedMs)}; ${effect} its jobs`,
+    remedy: `Start its workers, keep its jobs with \`quire queue update ${words} --abandon-after 0\`, or run \`${deletion(info, words)}\``,
+    sinceMs: unusedSinceMs,
+  };
+}
+
+function noWorker({ info, title, words, waiting, workers, oldestWaitingMs, donePerSecond = 0 }: Subject, { seen }: Findings): Finding | undefined {
+  // A backlog without consumers is an ordinary use of an AMQP queue, for example for delays.
+  if (info.amqp?.ownsTopic === true || waiting === 0 || workers > 0 || donePerSecond > 0) return undefined;
+  const sinceMs = seen.lasting(`queue ${info.id} has no worker`, NO_WORKER_MS);
+  if (sinceMs === undefined) return undefined;
+  return {
+    kind: "QUEUE_NO_WORKER",
+    summary: `${title} has no worker, and ${waits(waiting)}, the oldest for ${formatDuration(oldestWaitingMs)}`,
+    remedy: `Start its workers, or run \`${deletion(info, words)}\` if nobody needs it any more: its jobs keep retention from deleting records`,
+    sinceMs,
+  };
+}
+
+function full({ info, title, words, fullPartitions }: Subject, { seen }: Findings): Finding | undefined {
+  const sinceMs = fullPartitions > 0 ? seen.lasting(`queue ${info.id} is full`, RESUME_MS) : undefined;
+  if (sinceMs === undefined) return undefined;
+  if (info.amqp?.rules.deadLetterExchange !== undefined) {
+    return {
+      kind: "QUEUE_FULL",
+      summary: `The dead letters of ${describeObject("queue", info.amqp)} wait, because a target of exchange '${info.amqp.rules.deadLetterExchange}' refuses them`,
+      remedy: "Consume from that target, or raise its length limit; the broker's log names it. If an access rule is the cause, ROUTE_SUSPENDED names it",
+      sinceMs,
+    };
+  }
+  return {
+    kind: "QUEUE_FULL",
+    summary: `${title} begins no new jobs in ${plural(fullPartitions, "partition")}, because too many jobs have failed or run there`,
+    remedy: `Read the errors with \`quire queue jobs ${words} --state retrying\`, and repair their cause`,
+    sinceMs,
+  };
+}
+
+function behind({ info, title, words, waiting, workers, oldestWaitingMs, donePerSecond = 0 }: Subject, { seen }: Findings): Finding | undefined {
+  if (oldestWaitingMs < QUEUE_BEHIND_MS || (workers === 0 && donePerSecond === 0)) return undefined;
+  const sinceMs = seen.lasting(`queue ${info.id} is behind`, RESUME_MS);
+  if (sinceMs === undefined) return undefined;
+  const more =
+    isLimited(info.settings) || hasTenantLimits(info.settings)
+      ? "raise the limits of the group with `quire queue update`, or start more workers"
+      : "start more workers";
+  return {
+    kind: "QUEUE_BEHIND",
+    summary: `${title} is behind: ${waits(waiting)}, the oldest for ${formatDuration(oldestWaitingMs)}`,
+    remedy: `Look for jobs that hang with \`quire queue jobs ${words} --state running\`. If there are none, ${more}`,
+    sinceMs,
+  };
+}
+
+const resolveRemedy = (words: string): string =>
+  `Read the errors with \`quire queue dead list ${words}\`, repair their cause, and then retry or discard the dead letters`;
+
+function keysHeld({ info, title, words, heldKeys }: Subject, { seen }: Findings): Finding | undefined {
+  if (heldKeys === 0) return undefined;
+  return {
+    kind: "QUEUE_KEYS_HELD",
+    summary: `${title} runs no jobs of ${plural(heldKeys, "key")}, because ${heldKeys === 1 ? "a dead letter holds it" : "dead letters hold them"}`,
+    remedy: resolveRemedy(words),
+    sinceMs: seen.since(`queue ${info.id} holds keys`),
+  };
+}
+
+function deadLetters({ info, title, words, dead, deadLetterAgeMs }: Subject, { seen }: Findings): Finding | undefined {
+  if (dead === 0 || deadLetterAgeMs === undefined || deadLetterAgeMs >= DEAD_LETTER_MS) return undefined;
+  return {
+    kind: "QUEUE_DEAD_LETTERS",
+    summary: `${title} has recently given up jobs, and has ${plural(dead, "dead letter")}`,
+    remedy: resolveRemedy(words),
+    sinceMs: seen.since(`queue ${info.id} has new dead letters`),
+  };
+}

@@ -1,0 +1,200 @@
+import type { NodeId } from "../../base/ids.js";
+import { COORDINATOR_TOPIC, isInternalTopic, KAFKA_GROUPS_TOPIC, MQTT_TOPIC } from "../../base/topics/coordinator-topic.js";
+import { sumTiers, type TierSizes } from "../../base/topics/tier-sums.js";
+import type { Sliced } from "../../core/broker/groups/sliced.js";
+import type { GroupInfo } from "../../core/cluster/group-info.js";
+import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
+import type { BrokerInfo } from "../../core/cluster/view.js";
+import type { BrokerReport, GroupReport, QueueGroupReport, TopicReport } from "./broker-report.js";
+import { type GroupFacts, groupKeyOf, kafkaGroupFacts } from "./group-facts.js";
+import { progressOf } from "./group-progress.js";
+import type { Placement } from "./placements.js";
+import { type QueueProgress, queueProgressOf } from "./queue-progress.js";
+import { type Traffic, TrafficSum } from "./traffic.js";
+
+/** A broker and its report. */
+export interface BrokerState {
+  readonly info: BrokerInfo;
+  readonly isAlive: boolean;
+  /** Undefined if the broker did not report, for example because it is down, silent, or runs an older release. */
+  readonly report: BrokerReport | undefined;
+  /** The time since which the broker is connected, but does not answer, in milliseconds since 1970. Undefined if it answers. */
+  readonly silentSinceMs: number | undefined;
+  readonly traffic: Traffic | undefined;
+}
+
+/** A topic with what its brokers report. */
+export interface TopicState extends Placement {
+  /** Undefined while a leader does not report its traffic. */
+  readonly traffic: Traffic | undefined;
+  /** The size of the leaders' copies. Undefined while a leader does not report it. */
+  readonly ledBytes: number | undefined;
+  /** What the object store has of the partitions whose leaders report. */
+  readonly tier?: TierSizes | undefined;
+  /** The size of all replicas on the brokers that report. */
+  readonly reportedBytes: number;
+  /** Whether `reportedBytes` contains all replicas. */
+  readonly isSizeKnown: boolean;
+  /** The number of partitions with a replica whose broker is down or that lacks records. */
+  readonly underReplicated: number;
+  /** The number of partitions with a replica that lacks records although all their brokers are connected. */
+  readonly incomplete: number;
+  /** Whether the leaders of all partitions have reported. */
+  readonly isReported: boolean;
+}
+
+/** A consumer group with the reports on its progress, one for each topic and reporting broker. */
+export interface GroupState {
+  readonly info: GroupFacts;
+  readonly reports: readonly GroupReport[];
+}
+
+/** The state of the cluster at one time. */
+export interface Snapshot {
+  readonly measuredMs: number;
+  /** The broker that made the snapshot. */
+  readonly self: NodeId;
+  /** Undefined if it is unknown or not connected. */
+  readonly controller: NodeId | undefined;
+  /** All brokers of the cluster, sorted by node id. */
+  readonly brokers: readonly BrokerState[];
+  /** All topics by name, sorted. */
+  readonly topics: ReadonlyMap<string, TopicState>;
+  /** The partitions that coordinate transactions, which are not in `topics`. Undefined before the first transaction. */
+  readonly coordinators: Placement | undefined;
+  /** The same for Kafka's groups. */
+  readonly kafkaCoordinators: Placement | undefined;
+  /** The same for MQTT sessions. */
+  readonly mqttCoordinators: Placement | undefined;
+  /** All consumer groups by `groupKeyOf`, sorted. */
+  readonly groups: ReadonlyMap<string, GroupState>;
+  /** All queue groups, sorted by topic and name. */
+  readonly queues: readonly QueueProgress[];
+  /** The traffic of the cluster. Undefined while a broker that leads partitions does not report its traffic. */
+  readonly traffic: Traffic | undefined;
+}
+
+export interface SnapshotParts {
+  readonly measuredMs: number;
+  readonly self: NodeId;
+  readonly controller: NodeId | undefined;
+  readonly brokers: readonly Omit<BrokerState, "traffic">[];
+  readonly placements: ReadonlyMap<string, Placement>;
+  readonly groups: readonly GroupInfo[];
+  readonly queues: readonly QueueGroupInfo[];
+}
+
+/** Combines the reports of the brokers. */
+export function* combine({ measuredMs, self, controller, brokers, placements, groups, queues }: SnapshotParts): Sliced<Snapshot> {
+  const states = brokers.map((broker): BrokerState => ({ ...broker, traffic: broker.report && sum(broker.report.topics) }));
+  const reported = new Set(states.flatMap(({ info, report }) => (report === undefined ? [] : info.nodeId)));
+  const reports = new Map<string, TopicReport[]>();
+  for (const { report } of states) {
+    for (const topic of report?.topics ?? []) {
+      addTo(reports, topic.topic, topic);
+      yield;
+    }
+  }
+  const topics = new Map<string, TopicState>();
+  const leaders = new Set<NodeId>();
+  for (const [name, placement] of placements) {
+    if (isInternalTopic(name)) continue;
+    for (const leader of placement.leaders) leaders.add(leader);
+    topics.set(name, topicState(placement, reports.get(name) ?? [], reported));
+    yield;
+  }
+  const progress = new Map<string, GroupReport[]>();
+  for (const { report } of states) {
+    for (const group of report?.groups ?? []) {
+      addTo(progress, group.group, group);
+      yield;
+    }
+  }
+  const groupStates = new Map<string, GroupState>();
+  const own = groups.map((info): GroupState => ({ info, reports: progress.get(info.name) ?? [] }));
+  for (const state of withKafkaGroups(own, states, placements)) {
+    groupStates.set(groupKeyOf(state.info), state);
+    // Computed here, where other work can run in between, because the problems and lists need the progress of all groups at once.
+    progressOf(state, { topics });
+    yield;
+  }
+  return {
+    measuredMs,
+    self,
+    controller,
+    brokers: states,
+    topics,
+    coordinators: placements.get(COORDINATOR_TOPIC),
+    kafkaCoordinators: placements.get(KAFKA_GROUPS_TOPIC),
+    mqttCoordinators: placements.get(MQTT_TOPIC),
+    groups: groupStates,
+    queues: yield* combineQueues(queues, states, placements),
+    traffic: [...leaders].every((leader) => reported.has(leader)) ? sum(states.flatMap(({ traffic }) => traffic ?? [])) : undefined,
+  };
+}
+
+function withKafkaGroups(own: readonly GroupState[], brokers: readonly BrokerState[], placements: SnapshotParts["placements"]): readonly GroupState[] {
+  const reports = brokers.flatMap(({ report }) => report?.kafkaGroups ?? []);
+  if (reports.length === 0) return own;
+  const others = reports.map((report): GroupState => ({ info: kafkaGroupFacts(report, placements), reports: report.topics }));
+  return [...own, ...others].sort((a, b) => (groupKeyOf(a.info) < groupKeyOf(b.info) ? -1 : 1));
+}
+
+function* combineQueues(queues: readonly QueueGroupInfo[], brokers: readonly BrokerState[], placements: SnapshotParts["placements"]): Sliced<QueueProgress[]> {
+  const reports = new Map<number, QueueGroupReport[]>();
+  for (const { report } of brokers) {
+    for (const queue of report?.queues ?? []) {
+      addTo(reports, queue.id, queue);
+      yield;
+    }
+  }
+  const all: QueueProgress[] = [];
+  for (const info of queues) {
+    const placement = placements.get(info.topic);
+    if (placement !== undefined) all.push(queueProgressOf(info, placement.topic.partitions, reports.get(info.id) ?? []));
+    yield;
+  }
+  return all;
+}
+
+function topicState(placement: Placement, reports: readonly TopicReport[], reported: ReadonlySet<NodeId>): TopicState {
+  const { topic, leaderless, degraded, leaders, holders } = placement;
+  const total = (key: "leaders" | "ledBytes" | "logBytes" | "incomplete"): number => reports.reduce((all, report) => all + report[key], 0);
+  const led = total("leaders");
+  // While a leadership moves, neither the former nor the new leader may have reported the partition.
+  const isTrafficKnown = led + leaderless >= topic.partitions && [...leaders].every((nodeId) => reported.has(nodeId));
+  const incomplete = total("incomplete");
+  // The fields are listed one by one, because a literal that begins with a spread costs a hidden class for each topic.
+  return {
+    topic,
+    leaders,
+    holders,
+    leaderless,
+    degraded,
+    blocked: placement.blocked,
+    unexplained: placement.unexplained,
+    moving: placement.moving,
+    crowded: placement.crowded,
+    losses: placement.losses,
+    traffic: isTrafficKnown ? sum(reports) : undefined,
+    ledBytes: isTrafficKnown && leaderless === 0 ? total("ledBytes") : undefined,
+    tier: topic.settings.tiered === undefined ? undefined : sumTiers(reports),
+    reportedBytes: total("logBytes"),
+    isSizeKnown: [...holders].every((nodeId) => reported.has(nodeId)),
+    underReplicated: Math.min(topic.partitions, degraded + incomplete),
+    incomplete,
+    isReported: isTrafficKnown && leaderless === 0,
+  };
+}
+
+function sum(parts: readonly Traffic[]): Traffic {
+  const total = new TrafficSum();
+  for (const part of parts) total.add(part);
+  return total;
+}
+
+function addTo<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
+}

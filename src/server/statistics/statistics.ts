@@ -1,0 +1,55 @@
+import type { Clock } from "../../base/ports.js";
+import type { PartitionReport, PartitionsQuery } from "./broker-report.js";
+import { Collector, type CollectorOptions } from "./collector.js";
+import { History } from "./history/history.js";
+import { PartitionReports, type PartitionReportsOptions } from "./partition-reports.js";
+import type { Problem } from "./problems/problem.js";
+import { ProblemWatch } from "./problems/problem-watch.js";
+import type { Snapshot } from "./snapshot.js";
+import { SortedStates } from "./sorted-states.js";
+
+/** The state of the cluster, with its topics and groups in all orders. */
+export interface ClusterStatistics {
+  readonly snapshot: Snapshot;
+  readonly sorted: SortedStates;
+  /** What needs attention, most urgent first. */
+  readonly problems: readonly Problem[];
+}
+
+export interface StatisticsOptions extends CollectorOptions {
+  readonly askPartitions: PartitionReportsOptions["ask"];
+  readonly clock: Clock;
+}
+
+/** The statistics of the whole cluster, as this broker sees them. */
+export class Statistics {
+  /** Empty unless a `HistoryRecorder` records it. */
+  readonly history = new History();
+  readonly #collector: Collector;
+  readonly #partitions: PartitionReports;
+  readonly #problems = new ProblemWatch();
+  #last: ClusterStatistics | undefined;
+
+  constructor(options: StatisticsOptions) {
+    this.#collector = new Collector(options);
+    this.#partitions = new PartitionReports({ ...options, ask: options.askPartitions });
+  }
+
+  /** Returns the present state of the cluster, which is at most about a second old. */
+  async cluster(): Promise<ClusterStatistics> {
+    const snapshot = await this.#collector.snapshot();
+    if (this.#last?.snapshot !== snapshot) this.#last = { snapshot, sorted: new SortedStates(snapshot), problems: this.#problems.problemsIn(snapshot) };
+    return this.#last;
+  }
+
+  /** Returns the last known state without waiting, and requests a new one for the next call. */
+  latest(): ClusterStatistics | undefined {
+    this.cluster().catch(() => undefined);
+    return this.#last;
+  }
+
+  /** Returns the reports on partitions by their numbers. Partitions whose leaders do not answer are left out. */
+  partitions(query: PartitionsQuery): Promise<ReadonlyMap<number, PartitionReport>> {
+    return this.#partitions.of(query);
+  }
+}

@@ -1,0 +1,226 @@
+/** The content of a manifest, in format 1. docs/backup.md describes it for users. */
+
+import type { AccessRule, Quota } from "../../base/access/access.js";
+import type { WithAuthorship } from "../../base/access/authors.js";
+import type { Range } from "../../base/records/copied-batch.js";
+import type { FinishedJobs, RawQueue, RawSchedule, ShareGroupConfigs } from "../../client/backup/backup-calls.js";
+import type { TopicDescription } from "../../client/index.js";
+import type { Packed } from "../../protocols/amqp/model/packed.js";
+import type { AmqpQueueSpec, BindingSpec, ExchangeSpec, FormerTtl, PolicySpec, QueueType } from "../../protocols/amqp/model/topology.js";
+import type { MappingTable } from "../../protocols/mqtt/model/mapping.js";
+
+export interface SavedFile {
+  readonly sha256: string;
+  readonly bytes: number;
+}
+
+/** A page of `ExportJobDetails`. */
+export interface DetailsFile extends SavedFile {
+  /** Set for a page with postponed jobs, which only a cluster of feature level 10 takes. */
+  readonly hasPostponements?: true;
+  readonly linkedTopics: readonly string[];
+}
+
+/** A file with the batches of a range of offsets. Its first batch may begin before `from`. */
+export interface Chunk extends Range, SavedFile {
+  readonly records: number;
+  /** The latest time at which one of its batches was accepted. */
+  readonly acceptedMsMax: number;
+  readonly hasTransactions: boolean;
+  /** Set if it has records that compaction keeps only for queue groups. */
+  readonly hasHidden?: true;
+  /** Set if it has flows, unique or replacing jobs, or jobs with their own retries. From format 5 on, like the next field. */
+  readonly hasJobFeatures?: true;
+  /** The topics of the parents and children of its jobs. */
+  readonly linkedTopics?: readonly string[];
+  /** The last batch, by which the next backup recognizes that the partition still has the same history. */
+  readonly last: { readonly offset: number; readonly term: number; readonly acceptedMs: number };
+}
+
+/** The chunks of a partition that the next backup can continue. No transaction was open in them. */
+export interface Chain {
+  readonly chunks: readonly Chunk[];
+  /** The offset up to which the partition was read. */
+  readonly to: number;
+  /** Since this time, by the clock of the machine that runs the backup, compaction may have removed records that the chunks contain. */
+  readonly sinceMs: number;
+  /** The version of the topic at `sinceMs`. */
+  readonly version: number;
+  /** `compacted_offset` when the first chunk was read. 0 after another run has continued the chain. */
+  readonly compactedOffset: number;
+  /** The size of the chunks after the partition was last read from its start. 0 until that read has ended. */
+  readonly fullBytes: number;
+  /** Whether all chunks were read with the records that compaction keeps only for queue groups. Absent in older backups. */
+  readonly withHidden?: boolean;
+}
+
+export interface GroupOffset {
+  readonly group: string;
+  readonly offset: number;
+  /** The text that a Kafka consumer has committed with the offset. */
+  readonly metadata?: string | undefined;
+}
+
+export interface PartitionBackup {
+  readonly startOffset: number;
+  readonly endOffset: number;
+  /** Records before `startOffset` that queue groups still need. */
+  readonly carried: readonly Chunk[];
+  readonly chain: Chain;
+  /** The chunks from the first record of an open transaction on. */
+  readonly tail: readonly Chunk[];
+  /** The records of open transactions. They are in `tail`, but do not belong to the backup. */
+  readonly open: readonly Range[];
+  readonly groups: readonly GroupOffset[];
+  /** The offsets of Kafka's groups, at most `endOffset`. Their ids are any text. Absent in older backups. */
+  readonly kafkaGroups?: readonly GroupOffset[];
+  /** In the order in which they must be imported. From format 5 on. */
+  readonly details?: readonly DetailsFile[];
+  /** The pages of the half messages that were undecided or dead at `endOffset`. From format 5 on. */
+  readonly halfMessages?: readonly SavedFile[] | undefined;
+}
+
+export interface QueueBackup extends Pick<RawQueue, "group" | "settings" | "shareGroup" | "authorship"> {
+  /** For each partition, the pages of its finished jobs. */
+  readonly jobs: readonly (readonly FinishedJobs[])[];
+}
+
+/** The bytes are in Base64. */
+export interface ScheduleBackup extends Omit<RawSchedule, "topic" | "key" | "value" | "headers"> {
+  readonly key?: string | undefined;
+  readonly value?: string | undefined;
+  readonly headers: readonly { readonly key: string; readonly value: string }[];
+}
+
+export interface AmqpQueueBackup extends Packed<Omit<AmqpQueueSpec, "exclusive" | "autoDelete">>, WithAuthorship {
+  readonly autoDelete?: true;
+  /** The name of the policy that applied to it. */
+  readonly policy?: string | undefined;
+  /** The name of its queue group. A stream has none. */
+  readonly group?: string | undefined;
+  readonly ownsTopic: boolean;
+  /** The TTLs with which its messages have arrived. The last one is that at the time of the backup. Absent below feature level 10. */
+  readonly ttls?: readonly FormerTtl[];
+  /** The bindings that lead to the queue. */
+  readonly bindings: readonly (Packed<BindingSpec> & WithAuthorship)[];
+}
+
+/** The AMQP objects that belong to no topic. */
+export interface AmqpBackup {
+  readonly vhosts: readonly string[];
+  /** By virtual host. Absent means none. */
+  readonly defaultQueueTypes?: readonly (readonly [string, QueueType])[];
+  readonly policies: readonly (PolicySpec & WithAuthorship)[];
+  readonly exchanges: readonly (Packed<ExchangeSpec> & WithAuthorship)[];
+  /** The bindings that lead to an exchange. */
+  readonly bindings: readonly (Packed<BindingSpec> & WithAuthorship)[];
+}
+
+export interface TopicBackup extends Pick<TopicDescription, "name" | "topicId" | "replicas" | "writeQuorum" | "readQuorum" | "settings" | "createdMs"> {
+  readonly partitions: readonly PartitionBackup[];
+  readonly queues: readonly QueueBackup[];
+  readonly schedules: readonly ScheduleBackup[];
+  /** The texts that Kafka clients have set, and read back. */
+  readonly kafkaConfigs?: Readonly<Record<string, string>> | undefined;
+  /** The stored AMQP queues whose messages are in the topic. From format 3 on. */
+  readonly amqpQueues?: readonly AmqpQueueBackup[] | undefined;
+}
+
+export interface AccessBackup {
+  readonly users: readonly { readonly name: string; readonly roles: readonly string[]; readonly hasPassword: boolean; readonly tokens: number }[];
+  readonly rules: readonly AccessRule[];
+  readonly quotas: readonly Quota[];
+}
+
+export interface RetainedBackup {
+  /** The files reflect all records before this offset, and perhaps later ones. */
+  readonly offset: number;
+  readonly messages: number;
+  readonly files: readonly SavedFile[];
+}
+
+export interface MqttTopicBackup {
+  readonly topicId: string;
+  /** For each partition, the offset from which its records are MQTT messages. 0 for further partitions. */
+  readonly firstOffsets: readonly number[];
+  /** For each partition. */
+  readonly retained: readonly RetainedBackup[];
+}
+
+export interface CoordinatorBackup {
+  readonly sessions: number;
+  /** The topics to which the sessions refer. */
+  readonly topicIds: readonly string[];
+  /** One for each page. */
+  readonly files: readonly SavedFile[];
+}
+
+/** The mappings are complete, also in a backup of chosen topics. */
+export interface MqttBackup extends MappingTable {
+  readonly topics: readonly MqttTopicBackup[];
+  readonly coordinators: readonly CoordinatorBackup[];
+  /** Whether the saved scans for retained messages fit the saved mappings. From feature level 10 on. */
+  readonly hasCurrentScans?: true;
+}
+
+export interface Manifest {
+  readonly id: string;
+  readonly clusterId: string;
+  /** The cluster time at the end of the capture. */
+  readonly timeMs: number;
+  /** The size of the chunks that this backup has written. */
+  readonly writtenBytes: number;
+  readonly topics: readonly TopicBackup[];
+  /** Absent in a backup of chosen topics. */
+  readonly access?: AccessBackup | undefined;
+  /** From format 3 on. */
+  readonly amqp?: AmqpBackup | undefined;
+  /** From format 4 on. */
+  readonly mqtt?: MqttBackup | undefined;
+  /** From format 5 on. Absent if no share group has configurations. */
+  readonly shareGroups?: readonly ShareGroupConfigs[];
+  /** Names the state that the cluster had, and this backup lacks. Absent in older backups. */
+  readonly leftOut?: readonly string[];
+}
+
+/** The chains of partitions, by `chainName`. */
+export type Chains = Map<string, Chain>;
+
+export const chainName = (topicId: string, partition: number): string => `${topicId}/${partition}`;
+
+export const chunksOf = ({ carried, chain, tail }: PartitionBackup): Chunk[] => [...carried, ...chain.chunks, ...tail];
+
+export const chunkKey = (chain: string, { from, to, sha256 }: Pick<Chunk, "from" | "to" | "sha256">): string => `chunks/${chain}/${from}-${to}-${sha256}`;
+
+export const mqttKey = ({ bytes, sha256 }: SavedFile): string => chunkKey("mqtt", { from: 0, to: bytes, sha256 });
+
+export const detailsKey = ({ bytes, sha256 }: SavedFile): string => chunkKey("jobs", { from: 0, to: bytes, sha256 });
+
+export const detailsFilesOf = ({ partitions }: { readonly partitions: readonly Pick<PartitionBackup, "details">[] }): DetailsFile[] =>
+  partitions.flatMap(({ details = [] }) => details);
+
+export const halfKey = ({ bytes, sha256 }: SavedFile): string => chunkKey("half", { from: 0, to: bytes, sha256 });
+
+export const halfFilesOf = ({ partitions }: { readonly partitions: readonly Pick<PartitionBackup, "halfMessages">[] }): SavedFile[] =>
+  partitions.flatMap(({ halfMessages = [] }) => halfMessages);
+
+export const mqttFilesOf = (topics: readonly MqttTopicBackup[] = [], coordinators: Iterable<CoordinatorBackup> = []): SavedFile[] =>
+  [...topics.flatMap(({ retained }) => retained), ...coordinators].flatMap(({ files }) => files);
+
+/** Returns all chunks of a backup, by their keys. */
+export const filesOf = ({ topics, mqtt }: Manifest): Map<string, SavedFile> =>
+  new Map([
+    ...topics.flatMap(({ topicId, partitions }) =>
+      partitions.flatMap((partition, at) => chunksOf(partition).map((chunk) => [chunkKey(chainName(topicId, at), chunk), chunk] as const)),
+    ),
+    ...topics.flatMap(detailsFilesOf).map((file) => [detailsKey(file), file] as const),
+    ...topics.flatMap(halfFilesOf).map((file) => [halfKey(file), file] as const),
+    ...mqttFilesOf(mqtt?.topics, mqtt?.coordinators).map((file) => [mqttKey(file), file] as const),
+  ]);
+
+/** Ids sort by time: `20260131-080000-123`, in UTC. */
+export const idOf = (timeMs: number): string => new Date(timeMs).toISOString().replace(/[-:Z]/g, "").replace(/[T.]/g, "-");
+
+/** Returns NaN for a text that is no id. */
+export const timeOf = (id: string): number =>
+  /^\d{8}-\d{6}-\d{3}$/.test(id) ? Date.parse(id.replace(/(....)(..)(..)-(..)(..)(..)-(...)/, "$1-$2-$3T$4:$5:$6.$7Z")) : Number.NaN;

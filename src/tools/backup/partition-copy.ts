@@ -1,0 +1,200 @@
+import { sumOf } from "../../base/algorithms/sum-of.js";
+import { QuireError } from "../../base/errors.js";
+import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
+import { batchEnd, type Range } from "../../base/records/copied-batch.js";
+import { systemClock } from "../../base/system-ports.js";
+import { formatCount } from "../../base/text/format.js";
+import type { BackupCalls, BackupPartition, CapturedPartition, ExportedPage } from "../../client/backup/backup-calls.js";
+import type { TopicDescription } from "../../client/index.js";
+import type { Store } from "../../core/object-store/store.js";
+import { ChunkWriter } from "./chunk-writer.js";
+import { type Chain, type Chains, type Chunk, chainName, chunkKey, type PartitionBackup } from "./manifest.js";
+import type { UnfinishedJobs } from "./unfinished-jobs.js";
+import { mayLackTombstone, usableChain } from "./usable-chain.js";
+
+/** What all partitions of a backup share. */
+export interface CopyRun {
+  readonly calls: Pick<BackupCalls, "export" | "featureLevel">;
+  readonly store: Store;
+  /** Updated after every chunk, so that it always says where a backup can continue. */
+  readonly chains: Chains;
+  /** The carried records before `to` that this run has copied, by `chainName`. A later capture needs no others there, because jobs only get finished. */
+  readonly carried: Map<string, { readonly chunks: readonly Chunk[]; readonly to: number }>;
+  /** The sizes of the chunks in the store, by their keys. */
+  readonly sizes: Map<string, number>;
+  readonly chunkBytes: number;
+  readonly signal: AbortSignal;
+  readonly warnings: Set<string>;
+  /** Called with the number of offsets that are copied or need no copy, and with the bytes written for them. */
+  advance(offsets: number, bytes: number): void;
+}
+
+type Captured = CapturedPartition & { readonly unfinished: UnfinishedJobs };
+
+/** Copies one partition up to the end that the capture has found. */
+export class PartitionCopy {
+  /** Set if this copy does not fit its capture any more. The next copy needs a new capture, and continues with the chunks of this one. */
+  outdatedBy: "compaction" | undefined;
+  /** Whether a job that the capture has as unfinished had no record any more. A new capture has that job as finished, with its output. */
+  lacksJobs = false;
+  readonly #run: CopyRun;
+  readonly #topic: TopicDescription;
+  readonly #place: BackupPartition;
+  readonly #captured: Captured;
+  readonly #capturedMs: number;
+  readonly #name: string;
+  readonly #settledOffset: number;
+  #startOffset: number;
+  readonly #withHidden: boolean;
+
+  constructor(run: CopyRun, topic: TopicDescription, partition: number, captured: Captured, capturedMs: number) {
+    this.#run = run;
+    this.#topic = topic;
+    this.#place = { topic: topic.name, topicId: topic.topicId, partition };
+    this.#captured = captured;
+    this.#capturedMs = capturedMs;
+    this.#name = chainName(topic.topicId, partition);
+    this.#settledOffset = captured.open[0]?.from ?? captured.endOffset;
+    this.#startOffset = captured.startOffset;
+    this.#withHidden = run.calls.featureLevel >= WHOLE_COPIES_LEVEL;
+  }
+
+  get name(): string {
+    return `${this.#place.topic}/${this.#place.partition}`;
+  }
+
+  /** Copies the records that only queue groups keep. They disappear when their jobs are finished, so this comes first. */
+  copyCarried(): Promise<void> {
+    return this.#extendCarried(this.#captured.hasCarriedRecords);
+  }
+
+  async copyLog(): Promise<PartitionBackup> {
+    const { endOffset, open, groups } = this.#captured;
+    if (this.#captured.hasHiddenJobs && !this.#withHidden) {
+      const remedy = "run quire cluster upgrade, and back up again";
+      this.#run.warnings.add(`the backup may lack the unfinished jobs of ${this.name} whose records compaction has replaced; ${remedy}`);
+    }
+    let chain = await this.#earlierChain();
+    this.#run.advance(chain.to - this.#startOffset, 0);
+    for (;;) {
+      try {
+        chain = await this.#extend(chain);
+        const tail = await this.#copy({ from: Math.max(this.#settledOffset, this.#startOffset), to: endOffset }, {});
+        const carried = this.#run.carried.get(this.#name)?.chunks ?? [];
+        return { startOffset: this.#startOffset, endOffset, carried, chain, tail, open, groups };
+      } catch (thrown) {
+        if (!(thrown instanceof TombstoneMissed)) await this.#expired(thrown);
+        chain = this.#newChain();
+      }
+    }
+  }
+
+  async #extendCarried(mayHaveRecords: boolean): Promise<void> {
+    const { chunks, to: from } = this.#run.carried.get(this.#name) ?? { chunks: [], to: 0 };
+    const range = { from, to: Math.max(from, this.#startOffset) };
+    if (!mayHaveRecords) this.lacksJobs ||= this.#captured.unfinished.hasAnyIn(range);
+    const added = mayHaveRecords ? await this.#copy(range, { carried: true }) : [];
+    this.#run.carried.set(this.#name, { chunks: [...chunks, ...added], to: range.to });
+  }
+
+  #newChain(): Chain {
+    const { version } = this.#topic;
+    return { chunks: [], to: this.#startOffset, sinceMs: systemClock.wallMs(), version, compactedOffset: 0, fullBytes: 0, withHidden: this.#withHidden };
+  }
+
+  async #earlierChain(): Promise<Chain> {
+    const { chains, sizes, warnings } = this.#run;
+    const earlier = chains.get(this.#name);
+    const startOffset = this.#startOffset;
+    if (earlier !== undefined && earlier.to < startOffset) warnings.add(this.#lost(earlier.to, startOffset, "since the last backup"));
+    if (this.#captured.hasHiddenJobs && this.#withHidden && earlier?.withHidden !== true) return this.#newChain();
+    const isStored = (chunk: Chunk): boolean => sizes.get(chunkKey(this.#name, chunk)) === chunk.bytes;
+    const chain = usableChain(earlier, { topic: this.#topic, startOffset, settledOffset: this.#settledOffset, isStored });
+    return chain !== undefined && (await this.#hasSameHistory(chain)) ? chain : this.#newChain();
+  }
+
+  /** After a cluster was recovered from the loss of a quorum, an offset can belong to another record than before. */
+  async #hasSameHistory({ chunks }: Chain): Promise<boolean> {
+    const last = chunks.at(-1)?.last;
+    if (last === undefined || last.offset < this.#startOffset) return true;
+    const range = { offset: last.offset, endOffset: last.offset + 1, withHidden: this.#withHidden };
+    const page = await this.#run.calls.export(this.#place, range).catch((thrown: unknown) => {
+      if (!isOutOfRange(thrown)) throw thrown;
+    });
+    if (page === undefined || page.compactedOffset > last.offset) return true;
+    return page.batches[0]?.term === last.term && page.batches[0].acceptedMs === last.acceptedMs;
+  }
+
+  async #extend(earlier: Chain): Promise<Chain> {
+    let chain = earlier;
+    let isBegun = chain.chunks.length > 0;
+    const onPage = ({ compactedOffset }: ExportedPage, offset: number): void => {
+      if (!isBegun) chain = { ...chain, compactedOffset };
+      isBegun = true;
+      if (!mayLackTombstone(chain, this.#topic, { offset, compactedOffset, nowMs: systemClock.wallMs() })) return;
+      this.#run.chains.delete(this.#name);
+      if (earlier.chunks.length > 0) throw new TombstoneMissed();
+      const remedy = "raise tombstoneRetentionMs of the topic above the time that a backup takes";
+      throw new QuireError("NOT_READY", `compaction may have removed tombstones of ${this.name} while the backup read it; ${remedy}`);
+    };
+    const onChunk = (chunk: Chunk): void => {
+      chain = { ...chain, chunks: [...chain.chunks, chunk], to: chunk.to };
+      this.#run.chains.set(this.#name, chain);
+    };
+    await this.#copy({ from: chain.to, to: this.#settledOffset }, { onPage, onChunk });
+    const fullBytes = chain.fullBytes || sumOf(chain.chunks, ({ bytes }) => bytes);
+    chain = { ...chain, to: Math.max(chain.to, this.#settledOffset), sinceMs: this.#capturedMs, version: this.#topic.version, fullBytes };
+    this.#run.chains.set(this.#name, chain);
+    return chain;
+  }
+
+  async #copy(
+    { from, to }: Range,
+    { carried = false, onPage, onChunk }: { carried?: boolean; onPage?: (page: ExportedPage, offset: number) => void; onChunk?: (chunk: Chunk) => void },
+  ): Promise<Chunk[]> {
+    const run = this.#run;
+    const writer = new ChunkWriter(run.store, this.#name, from);
+    const chunks: Chunk[] = [];
+    for (let offset = from; offset < to; ) {
+      run.signal.throwIfAborted();
+      const page = await run.calls.export(this.#place, { offset, endOffset: to, carried, withHidden: this.#withHidden });
+      onPage?.(page, offset);
+      // A record after the capture may have replaced one before it, whose key would be missing.
+      if (page.replacingOffset > this.#settledOffset) this.outdatedBy = "compaction";
+      if (carried || offset < page.compactedOffset) this.lacksJobs ||= gapsOf(page, offset).some((gap) => this.#captured.unfinished.hasAnyIn(gap));
+      writer.add(page.batches);
+      run.advance(carried ? 0 : page.nextOffset - offset, 0);
+      offset = page.nextOffset;
+      for (const chunk of writer.bytes >= run.chunkBytes || offset >= to ? await writer.flush(offset) : []) {
+        chunks.push(chunk);
+        run.sizes.set(chunkKey(this.#name, chunk), chunk.bytes);
+        onChunk?.(chunk);
+        run.advance(0, chunk.bytes);
+      }
+    }
+    return chunks;
+  }
+
+  /** Continues at the new start of the log if retention has overtaken the copy. Throws any other error. */
+  async #expired(thrown: unknown): Promise<void> {
+    const earliest = isOutOfRange(thrown) ? Math.min(Number(thrown.details["earliest"]), this.#captured.endOffset) : 0;
+    if (!isOutOfRange(thrown) || !(earliest > this.#startOffset)) throw thrown;
+    this.#run.warnings.add(this.#lost(Number(thrown.details["offset"]), earliest, "during this backup"));
+    this.#startOffset = earliest;
+    await this.#extendCarried(true);
+  }
+
+  #lost(from: number, to: number, when: string): string {
+    return `offsets ${formatCount(from)} to ${formatCount(to - 1)} of ${this.name} were deleted ${when}, before they were copied`;
+  }
+}
+
+/** Returns the ranges before, between and after the batches of a page that begins at `offset`. They may be empty. */
+function gapsOf({ batches, nextOffset }: ExportedPage, offset: number): Range[] {
+  const starts = [offset, ...batches.map(({ batch }) => batchEnd(batch))];
+  return starts.map((from, at) => ({ from, to: batches[at]?.batch.baseOffset ?? nextOffset }));
+}
+
+class TombstoneMissed extends Error {}
+
+const isOutOfRange = (thrown: unknown): thrown is QuireError => thrown instanceof QuireError && thrown.reason === "OFFSET_OUT_OF_RANGE";

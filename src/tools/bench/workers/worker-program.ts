@@ -1,0 +1,35 @@
+/** The program of a worker process. Producers and consumers do not share a process, because a shared event loop would disturb the measurement. */
+import { assert } from "../../../base/assert.js";
+import { systemClock } from "../../../base/system-ports.js";
+import { ConsumeWorker } from "./consume-worker.js";
+import { ProduceWorker } from "./produce-worker.js";
+import type { LoadCalls } from "./worker-messages.js";
+import { notifyParent, serveParent } from "./worker-process.js";
+
+const REPORT_EVERY_MS = 250;
+
+let opened: ProduceWorker | ConsumeWorker | undefined;
+
+function worker(): ProduceWorker | ConsumeWorker {
+  assert(opened !== undefined, "the first call is `open`");
+  return opened;
+}
+
+const functions: LoadCalls = {
+  async open(job) {
+    opened = await (job.kind === "produce" ? ProduceWorker.open(job) : ConsumeWorker.open(job));
+  },
+  async run() {
+    const { counters } = worker();
+    const timer = systemClock.every(REPORT_EVERY_MS, () => notifyParent(counters.report({ isRequested: false })));
+    await worker().run();
+    timer.cancel();
+    return counters.report({ isRequested: false });
+  },
+  report: () => worker().counters.report({ isRequested: true }),
+  stop: (ends) => worker().stop(ends),
+};
+
+serveParent(functions);
+// A terminal sends SIGINT to all processes on Ctrl-C. Workers ignore it, because the benchmark ends them itself.
+process.on("SIGINT", () => {});

@@ -1,0 +1,102 @@
+/** Makes the jobs that are finished in the source count as done in the copy. No done job becomes unfinished there, so two mirrors cannot undo each other. */
+
+import { WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
+import { backupLimits } from "../../base/limits.js";
+import type { Range } from "../../base/records/copied-batch.js";
+import { copyHeldLetters, type MirroredPartition } from "./copy-held-letters.js";
+import { without } from "./finished-jobs.js";
+import { at, type MirrorContext } from "./mirror-context.js";
+import type { PartitionMirror } from "./partition-mirror.js";
+
+const SKIPPED_JOBS =
+  "has unfinished jobs that workers in the target would not get, such as retried dead letters or jobs older than the retention; finish them in the source before you switch";
+const REPLACED_JOBS = `has unfinished jobs that workers in the target would not get, and whose records compaction has replaced; finish them in the source before you switch, or bring both clusters to feature level ${WHOLE_COPIES_LEVEL} and delete the copy of the topic`;
+const REPEATED_JOBS = `has done jobs that would run again in the target, because it lacks feature level ${WHOLE_COPIES_LEVEL}; run quire cluster upgrade there`;
+/** Each costs a read in every round. Only a compacted topic can have ranges that are no jobs. */
+const CHECKED_RANGES_MAX = 16;
+
+export interface FollowedGroup {
+  readonly mayHoldKeys: boolean;
+}
+
+/** The jobs that may count as done, because the copy has their details. */
+export interface ProgressBound {
+  readonly end: number;
+  /** By group. Absent if the partition has no details, so that any job before `end` may. */
+  readonly finished?: ReadonlyMap<string, readonly Range[]>;
+}
+
+/** A group that has finished all copied jobs needs only its position. The leader of the copy writes nothing if the group is there already. */
+export async function copyFinishedJobs(
+  context: MirrorContext,
+  mirrored: MirroredPartition,
+  groups: ReadonlyMap<string, FollowedGroup>,
+  bound: ProgressBound,
+): Promise<void> {
+  const { writer } = mirrored.partition;
+  const { queuePositions } = await mirrored.partition.look(true);
+  const end = Math.min(bound.end, writer.endOffset);
+  const positions = queuePositions.filter(({ group }) => groups.has(group)).map(({ group, offset }) => ({ group, offset: Math.min(offset, end) }));
+  // A job that counts as done can no longer become a dead letter. So dead letters are written first, and no later state of the source is used.
+  const known = new Map(bound.finished);
+  for (const position of positions) {
+    let finished = known.get(position.group);
+    if (groups.get(position.group)?.mayHoldKeys === true) {
+      const now = await copyHeldLetters(context, mirrored, position.group, end);
+      finished = without(now, without(now, finished ?? now));
+    }
+    if (finished === undefined) continue;
+    known.set(position.group, finished);
+    // A dead letter may have been retried since the position was read.
+    position.offset = without([{ from: 0, to: position.offset }], finished)[0]?.from ?? position.offset;
+  }
+  if (positions.length > 0) await at("target", writer.setQueuePositions(positions));
+  for (const { group, offset } of positions) if (offset < end) await copyRanges(context, mirrored, { group, from: offset, to: end, known: known.get(group) });
+}
+
+interface GroupRange extends Range {
+  readonly group: string;
+  /** The finished jobs of the source, if they were read already. */
+  readonly known: readonly Range[] | undefined;
+}
+
+async function copyRanges(context: MirrorContext, { copy, partition }: MirroredPartition, { group, from, to, known }: GroupRange): Promise<void> {
+  const { source, target, findings } = context;
+  const subject = `queue group ${group} of ${partition.source.topic}`;
+  // The target is read first, because another mirror may finish further jobs there at any time.
+  const { finished: present } = await at("target", context.finishedInTarget({ ...partition.source, topic: copy, group }, from));
+  const { finished } = await at("source", source.finishedJobs({ ...partition.source, group }, from));
+  const missing = without(without(known ?? finished, present), [
+    { from: 0, to: from },
+    { from: to, to: Number.POSITIVE_INFINITY },
+  ]);
+  const skipped = await noticeOfSkipped(context, partition, without(present, finished));
+  if (skipped !== undefined) findings.notice(subject, skipped);
+  if (missing.length === 0) return;
+  if ((await target.backupCalls()).featureLevel < WHOLE_COPIES_LEVEL) {
+    // A range at the position was finished just now, and the next position passes it.
+    if (missing.some((range) => range.from > from)) findings.notice(subject, REPEATED_JOBS);
+    return;
+  }
+  for (let first = 0; first < missing.length; first += backupLimits.rangesAtOnce) {
+    const bounds = missing.slice(first, first + backupLimits.rangesAtOnce).flatMap((range) => [range.from, range.to]);
+    await at("target", partition.writer.setQueuePositions([{ group, offset: from, finished: bounds }]));
+  }
+}
+
+/**
+ * Returns the notice for ranges that are unfinished only in the source, if they have jobs. A group that began after compaction counts removed records as
+ * unfinished, which are none.
+ */
+async function noticeOfSkipped({ source }: MirrorContext, partition: PartitionMirror, unfinished: readonly Range[]): Promise<string | undefined> {
+  let seesHidden = true;
+  for (const { from, to } of unfinished.slice(0, CHECKED_RANGES_MAX)) {
+    const { batches, logStartOffset, compactedOffset } = await at("source", source.read(partition.source, from, { bytesMax: 1, withHidden: true }));
+    if (from < logStartOffset) return SKIPPED_JOBS;
+    const [first] = batches;
+    if (first !== undefined && first.baseOffset < to) return first.hidden === true ? REPLACED_JOBS : SKIPPED_JOBS;
+    seesHidden &&= compactedOffset !== undefined;
+  }
+  if (seesHidden && unfinished.length <= CHECKED_RANGES_MAX) return undefined;
+  return (await at("source", source.hasHiddenJobs(partition.source))) ? REPLACED_JOBS : undefined;
+}

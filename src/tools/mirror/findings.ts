@@ -1,0 +1,61 @@
+import type { QuireError } from "../../base/errors.js";
+
+export interface Problem {
+  /** What is not copied, such as `orders/3` or `group billing`. */
+  readonly subject: string;
+  readonly error: QuireError;
+}
+
+/** The number of notices that are remembered. After that many, one may be told again. */
+const NOTICES_MAX = 100_000;
+
+/** The problems of a mirror, and the things that it leaves out on purpose. Tells each once, although every round finds it again. */
+export class Findings {
+  readonly #tell: (line: string) => void;
+  readonly #problems = new Map<string, QuireError>();
+  readonly #notices = new Set<string>();
+  #isClosed = false;
+
+  constructor(tell: (line: string) => void) {
+    this.#tell = tell;
+  }
+
+  get problems(): Problem[] {
+    return [...this.#problems].map(([subject, error]) => ({ subject, error }));
+  }
+
+  has(subject: string): boolean {
+    return this.#problems.has(subject);
+  }
+
+  problem(subject: string, error: QuireError): void {
+    if (this.#isClosed) return;
+    const known = this.#problems.get(subject);
+    this.#problems.set(subject, error);
+    // An outage takes many forms, which are all the same news.
+    const isSame = known !== undefined && (known.reason === error.reason || (known.retry !== "never" && error.retry !== "never"));
+    if (!isSame) this.#tell(`${subject}: ${error.message}`);
+  }
+
+  solved(subject: string): void {
+    if (!this.#isClosed && this.#problems.delete(subject)) this.#tell(`${subject}: works again`);
+  }
+
+  /** Drops the problems of subjects that are no longer mirrored. */
+  forget(isGone: (subject: string) => boolean): void {
+    if (!this.#isClosed) for (const subject of this.#problems.keys()) if (isGone(subject)) this.#problems.delete(subject);
+  }
+
+  notice(subject: string, text: string): void {
+    const line = `${subject}: ${text}`;
+    if (this.#isClosed || this.#notices.has(line)) return;
+    if (this.#notices.size >= NOTICES_MAX) this.#notices.clear();
+    this.#notices.add(line);
+    this.#tell(line);
+  }
+
+  /** Ignores all later findings, which only say that the clients are closed. */
+  close(): void {
+    this.#isClosed = true;
+  }
+}

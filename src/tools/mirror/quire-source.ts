@@ -1,0 +1,74 @@
+import { QuireError } from "../../base/errors.js";
+import { KAFKA_LEVEL } from "../../base/feature-level.js";
+import type { Quire } from "../../client/index.js";
+import { settingsForCopy } from "../../protocols/amqp/model/copy-settings.js";
+import { FinishedJobsReader } from "./finished-jobs.js";
+import { leftInQuire } from "./left-in-quire.js";
+import { sideError } from "./mirror-context.js";
+import type { MirrorSource } from "./mirror-source.js";
+
+/** Returns a Quire cluster as the source of a mirror. */
+export function quireSource({ source, target }: Record<"source" | "target", Quire>): MirrorSource {
+  const copier = source.copier();
+  const jobs = new FinishedJobsReader(source);
+  let searches = 0;
+  return {
+    clusterId: source.clusterId,
+    async topics(isChosen) {
+      const chosen = (await source.topics()).filter(({ name }) => isChosen(name));
+      const mapped = new Set((await (await source.backupCalls()).mqtt.sources()).topics.map(({ topic }) => topic));
+      return chosen.map((topic) => ({ ...topic, settings: settingsForCopy(topic), holdsMqtt: mapped.has(topic.name) }));
+    },
+    read: (at, offset, options) => copier.read(at, offset, options),
+    endOffsets: (topic) => source.topic(topic).offsets("latest"),
+    queues: (topic) => source.queues(topic === undefined ? {} : { topic }),
+    async hasHiddenJobs({ topic, topicId = "", partition }) {
+      const { partitions } = await (await source.backupCalls()).capture([{ topic, topicId, partition }]);
+      return partitions.some(({ hasHiddenJobs }) => hasHiddenJobs);
+    },
+    finishedJobs: (at, from, options) => jobs.read(at, from, options),
+    details: {
+      async exist(places) {
+        const { partitions } = await (await source.backupCalls()).capture(places.map((place) => ({ topicId: "", ...place })));
+        return partitions.map(({ hasJobDetails }) => hasJobDetails === true);
+      },
+      async *export(place, request) {
+        try {
+          yield* (await source.backupCalls()).exportDetails({ topicId: "", ...place }, request);
+        } catch (thrown) {
+          throw thrown instanceof QuireError ? sideError("source", thrown) : thrown;
+        }
+      },
+    },
+    groups: {
+      list: async () => (await source.groups().list()).map(({ name }) => name),
+      inSource: async (group) => (await source.groups().describe(group)).partitions,
+      inTarget: (group, partitions) => target.copier().groupPositions(group, partitions),
+      async setInTarget(group, positions) {
+        const outcomes = await target.copier().setGroupPositions(group, positions);
+        checkPositions(outcomes.flatMap(({ error }) => error ?? []));
+      },
+    },
+    kafkaGroups: {
+      async list() {
+        const [from, to] = await Promise.all([source.backupCalls(), target.backupCalls()]);
+        return Math.min(from.featureLevel, to.featureLevel) < KAFKA_LEVEL ? [] : (await from.kafkaGroups()).map(({ name }) => name);
+      },
+      inSource: async (group) => (await source.backupCalls()).describeKafkaOffsets(group),
+      async inTarget(group, partitions) {
+        const topics = new Set(partitions.map(({ topic }) => topic));
+        return await (await target.backupCalls()).kafkaOffsets(group, (topic) => topics.has(topic));
+      },
+      setInTarget: async (group, positions) => checkPositions(await (await target.backupCalls()).setKafkaOffsets(group, positions)),
+    },
+    shareConfigs: async () => (await source.backupCalls()).shareConfigs(),
+    kafkaConfigs: async (topic) => (await source.backupCalls()).kafkaConfigs(topic),
+    leftOut: (choice) => leftInQuire({ source, target }, choice, { isFirst: searches++ === 0 }),
+  };
+}
+
+/** If the retention of the target has passed a position, its records are gone there anyway. */
+function checkPositions(errors: readonly QuireError[]): void {
+  const failed = errors.find(({ reason }) => reason !== "OFFSET_OUT_OF_RANGE");
+  if (failed !== undefined) throw failed;
+}

@@ -1,0 +1,46 @@
+/** Decides which topics and groups a mirror copies, and under which names. */
+
+import { matcher } from "../../base/algorithms/matcher.js";
+import { QuireError } from "../../base/errors.js";
+
+export interface ChoiceFlags {
+  /** Names, or patterns in which `*` matches any characters. */
+  readonly topics: readonly string[];
+  readonly exclude: readonly string[];
+  /** Patterns for consumer groups and queue groups. */
+  readonly groups: readonly string[];
+  readonly prefix: string;
+}
+
+export interface TopicChoice {
+  /** The names and patterns of the topics, before exclusions. */
+  readonly patterns: readonly string[];
+  /** The topics that are named without a `*`. */
+  readonly named: readonly string[];
+  readonly prefix: string;
+  hasTopic(name: string): boolean;
+  hasGroup(name: string): boolean;
+}
+
+const PATTERN = /^[A-Za-z0-9._*-]+$/;
+const PREFIX = /^[A-Za-z0-9._-]*$/;
+
+/** @throws QuireError INVALID_NAME */
+export function topicChoice({ topics, exclude, groups, prefix }: ChoiceFlags): TopicChoice {
+  if (!PREFIX.test(prefix)) throw new QuireError("INVALID_NAME", `--prefix ${JSON.stringify(prefix)} is invalid; use characters from A-Z a-z 0-9 . _ -`);
+  const [isIncluded, isExcluded] = [anyOf(topics), anyOf(exclude)];
+  const hasTopic = (name: string): boolean => isIncluded(name) && !isExcluded(name);
+  return { patterns: topics, named: topics.filter((name) => !name.includes("*") && hasTopic(name)), prefix, hasTopic, hasGroup: anyOf(groups) };
+}
+
+function anyOf(patterns: readonly string[]): (name: string) => boolean {
+  const invalid = patterns.find((pattern) => !PATTERN.test(pattern));
+  if (invalid !== undefined) {
+    throw new QuireError(
+      "INVALID_NAME",
+      `${JSON.stringify(invalid)} is neither a name nor a pattern; use characters from A-Z a-z 0-9 . _ -, and * for any text`,
+    );
+  }
+  const matchers = patterns.map(matcher);
+  return (name) => matchers.some((matches) => matches(name));
+}

@@ -1,0 +1,130 @@
+import type { TestContext } from "node:test";
+import type { EdgeLimits } from "../../src/api/edge.js";
+import { GrpcRemoteBroker } from "../../src/api/grpc-remote-broker.js";
+import type { Readiness } from "../../src/api/health.js";
+import { PublicServer } from "../../src/api/server.js";
+import { OLDEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
+import { KIB, MIB } from "../../src/base/limits.js";
+import { silentLogger } from "../../src/base/ports.js";
+import type { Completeness } from "../../src/core/cluster/completeness-survey.js";
+import { ForwardedCalls } from "../../src/core/links/forwarded-calls.js";
+import { PeerClient } from "../../src/core/links/peer-client.js";
+import { ConnectionRegistry } from "../../src/server/listener/connections/connection-registry.js";
+import type { CallStep } from "../../src/server/listener/grpc/active-call.js";
+import type { ConnectBroker } from "../../src/server/routing/remote-broker.js";
+import { createRouting } from "../../src/server/routing/routing.js";
+import { dial } from "../../src/wire/channel/grpc-channel.js";
+import { createServer } from "../../src/wire/server/grpc-server.js";
+import type { FakeReplica } from "../support/fake-replica.js";
+import { createLocalBroker, type LocalBrokerOptions } from "../support/local-broker.js";
+import { localWrites } from "../support/local-writes.js";
+import { MemoryMetrics } from "../support/memory-metrics.js";
+import { noWorkChannel } from "../support/no-queues.js";
+import { noRemoteReads } from "../support/no-remote-reads.js";
+import { createOwnStatistics } from "../support/own-statistics.js";
+import { Stubs } from "../support/stubs.js";
+import { TurnClock } from "../support/turn-clock.js";
+
+export const defaultLimits: EdgeLimits = {
+  recordBytesMax: MIB,
+  batchBytesMax: 2 * MIB,
+  streamsMax: 4,
+  subscriptionsPerStreamMax: 8,
+  unaryCallsMax: 100,
+  streamHeartbeatMs: 5_000,
+};
+
+class FakeReadiness implements Readiness {
+  serving = true;
+  readonly #watchers = new Set<() => void>();
+  watch(changed: () => void): () => void {
+    this.#watchers.add(changed);
+    return () => this.#watchers.delete(changed);
+  }
+  set(serving: boolean): void {
+    this.serving = serving;
+    for (const watcher of [...this.#watchers]) watcher();
+  }
+}
+
+/** Reports the incomplete replicas that a test sets. */
+class FakeCompleteness {
+  answer: Completeness = { incomplete: [], remainingMs: new Map() };
+  async ofTopic(): Promise<Completeness> {
+    return this.answer;
+  }
+  async ofCluster(): Promise<Completeness> {
+    return this.answer;
+  }
+}
+
+export interface EdgeOptions extends Omit<LocalBrokerOptions, "clock"> {
+  readonly limits?: Partial<EdgeLimits>;
+  readonly leaderWaitMsMax?: number;
+  readonly steps?: readonly CallStep[];
+  readonly login?: CallStep;
+}
+
+/** A broker with its real services on a free port, over fake replicas and a fake cluster view. */
+export async function startEdge(context: TestContext, { limits = {}, leaderWaitMsMax = 1_000, steps = [], login, ...options }: EdgeOptions = {}) {
+  const clock = new TurnClock();
+  const { replicas, lead, ...broker } = createLocalBroker(context, { ...options, clock });
+  const readiness = new FakeReadiness();
+  const completeness = new FakeCompleteness();
+  const metrics = new MemoryMetrics();
+  const peerClient = new PeerClient(dial, clock);
+  // These brokers have no server for brokers, so they forward requests to the public address.
+  const calls = new ForwardedCalls(peerClient, { featureLevelOf: () => OLDEST_FEATURE_LEVEL }, metrics);
+  const connect: ConnectBroker = (to, call) => new GrpcRemoteBroker(calls, to, call);
+  const routing = createRouting(broker, {
+    connect,
+    remoteReads: noRemoteReads,
+    leaderWaitMsMax,
+    forwardedBytesMax: 8 * MIB,
+    writes: localWrites,
+    openWorkChannel: noWorkChannel,
+  });
+  const statistics = createOwnStatistics({ ...broker, replicas }).cluster;
+  const connections = new ConnectionRegistry({ nodeId: broker.view.self, clock, random: broker.random });
+  const server = new PublicServer({
+    routing,
+    connections,
+    listen: "127.0.0.1:0",
+    createServer,
+    metrics,
+    completeness,
+    statistics,
+    diskLimits: { percentMax: 85, reserveBytes: 0 },
+    logger: silentLogger,
+    limits: { ...defaultLimits, recordBytesMax: 64 * KIB, ...limits },
+    readiness,
+    steps,
+    login,
+  });
+  await server.start();
+  const { view } = broker;
+  view.setAddress(view.self, server.address);
+  const stubs = new Stubs(server.address);
+  context.after(async () => {
+    stubs.close();
+    await server.stop(200);
+    peerClient.close();
+  });
+  return { ...broker, clock, routing, connections, replicas, lead, metrics, completeness, statistics, readiness, server, stubs };
+}
+
+/** Starts two brokers that know each other. Broker 2 leads every partition of `orders`, and broker 1 leads only the cluster metadata. */
+export async function startPair(context: TestContext, partitions = 1, options: EdgeOptions = {}) {
+  const asked = await startEdge(context, { ...options, nodeId: 1 });
+  const leader = await startEdge(context, { ...options, nodeId: 2 });
+  asked.view.setAddress(2, leader.server.address);
+  leader.view.setAddress(1, asked.server.address);
+  asked.view.addTopic("orders", partitions);
+  leader.view.addTopic("orders", partitions);
+  const replicas: FakeReplica[] = [];
+  for (let partition = 0; partition < partitions; partition++) {
+    replicas.push(leader.lead("orders", partition));
+    asked.view.setLeader({ topic: "orders", partition }, 2, 3);
+  }
+  return { asked, leader, replicas };
+}

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { acceptForwarded } from "../../src/api/forwarded-requests.js";
+import { systemClock } from "../../src/base/system-ports.js";
+import type { PeerHandlersOptions } from "../../src/core/links/peer-handlers.js";
+import { PeerServer } from "../../src/core/links/peer-server.js";
+import { ActiveCall } from "../../src/server/listener/grpc/active-call.js";
+import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
+import { forwardingHeaders } from "../../src/wire/forwarding.js";
+import { createServer } from "../../src/wire/server/grpc-server.js";
+import { refusal } from "../support/refusals.js";
+import { Stubs, until } from "../support/stubs.js";
+import { startEdge, startPair } from "./edge-fixture.js";
+
+const queries = [{ topic: "orders", partition: 0, position: { named: 1 } }];
+const forwarded = { metadata: { "quire-forwarded": "1", "quire-caller": "10.0.0.9:51000" } };
+
+test("a request at the server for brokers has its original caller", () => {
+  const caller = { principal: "Zoë", address: "10.0.0.9:51000" };
+  const received = {
+    getPath: () => "/quire.v1.AdminService/DeleteTopic",
+    sendMetadata() {},
+    getPeer: () => "10.0.0.2:9801",
+    metadata: forwardingHeaders(caller),
+  };
+  const call = new ActiveCall(received, { isStream: false, remainingMs: () => 1_000 });
+  void acceptForwarded(call);
+  assert.deepEqual([call.context.caller, call.context.forwarded], [caller, true]);
+});
+
+test("a client cannot mark its request as forwarded once the feature level is 2", async (context) => {
+  const { asked } = await startPair(context);
+  const answer = async () => (await asked.stubs.ask("FetchService.ListOffsets", { queries }, forwarded)).answers[0];
+  assert.notEqual((await answer()).error, null, "brokers of feature level 1 forward to this server, so it believes the mark and refuses");
+  asked.view.featureLevel = 2;
+  assert.equal((await answer()).error, null, "the leader answered");
+});
+
+test("other brokers reach the unary methods at the peer address, and their requests end before the broker stops", async (context) => {
+  const { server, admin, view } = await startEdge(context);
+  view.addTopic("orders");
+  const peerServer = new PeerServer({} as PeerHandlersOptions, createServer, systemClock);
+  const [port] = await freePorts(1);
+  await peerServer.start(`127.0.0.1:${port}`);
+  server.addForwardedServices(peerServer);
+  const peer = new Stubs(`127.0.0.1:${port}`);
+  context.after(async () => {
+    peer.close();
+    await peerServer.stop(0);
+  });
+  let finish = (): void => {};
+  admin.answer = () => new Promise<void>((resolve) => (finish = resolve));
+  const deletion = peer.ask("AdminService.DeleteTopic", { name: "orders" }, forwarded);
+  await until(() => admin.calls.length > 0, "the request arrives");
+  let isStopped = false;
+  const stopping = server.stop(3_600_000).then(() => {
+    isStopped = true;
+  });
+  await refusal("SHUTTING_DOWN", () => peer.ask("AdminService.DeleteTopic", { name: "orders" }, forwarded));
+  assert.equal(isStopped, false);
+  finish();
+  await deletion;
+  await stopping;
+  await assert.rejects(peer.open("ClusterService.WatchMetadata", {}).next(), /does not implement/, "every broker has the metadata");
+});

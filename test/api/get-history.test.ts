@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { refusal } from "../support/refusals.js";
+import type { Message } from "../support/stubs.js";
+import { startEdge } from "./edge-fixture.js";
+
+test("a broker answers with the history of the cluster, a broker, a topic and a group", async (context) => {
+  const { view, groups, stubs, lead, statistics, clock } = await startEdge(context);
+  view.addTopic("orders");
+  lead("orders", 0);
+  groups.empty("billing");
+  for (const other of [2, 3]) view.setAlive(other, false);
+  const step = Math.floor(clock.wallMs() / 10_000) - 2;
+  const { snapshot } = await statistics.cluster();
+  for (const _ of statistics.history.record(step, snapshot));
+
+  const namesOf = ({ series }: Message): string[] => series.map(({ name }: Message) => name);
+  const cluster = await stubs.ask("StatisticsService.GetHistory", { cluster: true, durationMs: 60_000 });
+  assert.deepEqual([cluster.startMs % 10_000, cluster.stepMs, cluster.series[0].values.length], [0, 10_000, 6]);
+  assert.equal(cluster.series[0].values[step - cluster.startMs / 10_000], 0);
+  assert.ok(Number.isNaN(cluster.series[0].values[0]));
+  const traffic = ["records_in", "bytes_in", "records_out", "bytes_out"];
+  assert.deepEqual(namesOf(cluster), traffic);
+  assert.deepEqual(namesOf(await stubs.ask("StatisticsService.GetHistory", { topic: "orders" })), [...traffic, "log_bytes"]);
+  assert.deepEqual(namesOf(await stubs.ask("StatisticsService.GetHistory", { group: "billing" })), ["lag_records", "lag_ms"]);
+  const broker = await stubs.ask("StatisticsService.GetHistory", { nodeId: 1, durationMs: 86_400_000 });
+  assert.deepEqual([broker.stepMs, broker.series[0].values.length], [300_000, 288]);
+  assert.deepEqual(namesOf(broker), [...traffic, "disk_free_bytes", "memory_bytes", "cpu", "event_loop_delay_ms", "sync_ms"]);
+  assert.deepEqual((await stubs.ask("StatisticsService.GetHistory", { topic: "nothing" })).series, []);
+  statistics.history.isBehind = true;
+  await refusal("NOT_READY", () => stubs.ask("StatisticsService.GetHistory", { cluster: true }));
+});
+
+test("a request for a history names one subject and a duration of up to a day", async (context) => {
+  const { stubs } = await startEdge(context);
+  const invalid = [{}, { cluster: false }, { nodeId: 0 }, { cluster: true, durationMs: 59_999 }, { cluster: true, durationMs: 86_400_001 }];
+  for (const request of invalid) await refusal("INVALID_FIELD", () => stubs.ask("StatisticsService.GetHistory", request));
+  for (const name of [{ topic: "bad!" }, { group: "Bad" }]) await refusal("INVALID_NAME", () => stubs.ask("StatisticsService.GetHistory", name));
+});

@@ -1,0 +1,20 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { usageOf } from "../../../src/api/security/method-usage.js";
+import { fetchService, groupService, queueService, transactionService } from "../../../src/wire/services.js";
+
+const record = { key: Buffer.alloc(1), value: Buffer.alloc(10), headers: [{ key: "é", value: Buffer.alloc(100) }] };
+
+test("Transact and Take count the keys, values and headers of their records", () => {
+  const written = usageOf(transactionService.Transact.path, false).request({ topics: [{ records: [record] }, { records: [record, { headers: [] }] }] });
+  assert.deepEqual(written, { requestsPerSecond: 1, bytesInPerSecond: 226, recordsInPerSecond: 3 });
+  const take = usageOf(queueService.Take.path, false);
+  assert.deepEqual(take.request({}), { requestsPerSecond: 1, bytesOutPerSecond: 0, recordsOutPerSecond: 0 });
+  assert.deepEqual(take.response?.({ jobs: [record] }), { records: 1, bytes: 113 });
+});
+
+test("credit and the messages of members and workers never wait, but the steps of Subscribe do", () => {
+  for (const { path } of [groupService.Join, queueService.Work, fetchService.Subscribe])
+    assert.equal(usageOf(path, true).request({ step: "credit" }), undefined);
+  assert.deepEqual(usageOf(fetchService.Subscribe.path, true).request({ step: "add" }), { requestsPerSecond: 1 });
+});

@@ -1,0 +1,43 @@
+import type { ReplicaSetId } from "../../../src/base/ids.js";
+import { MIB } from "../../../src/base/limits.js";
+import { noOpMetrics } from "../../../src/base/ports.js";
+import { type DataPlaneOptions, LocalDataPlane } from "../../../src/core/broker/data-plane.js";
+import { FakeClock } from "../../support/fake-clock.js";
+import { FakeGroupsView } from "../../support/fake-groups-view.js";
+import { FakeReplica } from "../../support/fake-replica.js";
+import { FakeView } from "../../support/fake-view.js";
+import { noQueues } from "../../support/no-queues.js";
+import { wallTime } from "../../support/wall-time.js";
+
+export const AT = { topic: "orders", partition: 0 } as const;
+
+/** Broker 1 of three, leading the only partition of `orders`. */
+export function fixture(change: Partial<DataPlaneOptions> = {}) {
+  const clock = new FakeClock();
+  const view = new FakeView(1);
+  const topic = view.addTopic("orders");
+  const [partition] = topic.assignments;
+  if (partition === undefined) throw new Error("the topic has a partition");
+  const replica = new FakeReplica(partition.replicaSetId);
+  const groups = new FakeGroupsView();
+  const replicas = new Map<ReplicaSetId, FakeReplica>([[partition.replicaSetId, replica]]);
+  const dataPlane = new LocalDataPlane({
+    ...noQueues,
+    view,
+    replicaOf: (id) => replicas.get(id),
+    clock,
+    time: wallTime(clock),
+    hasRoom: () => true,
+    hasRoomAt: () => true,
+    recordBytesMax: MIB,
+    batchBytesMax: 2 * MIB,
+    inflightBytesMax: MIB,
+    fetchWaitersMax: 2,
+    producerEpoch: () => undefined,
+    groups,
+    metrics: noOpMetrics,
+    settings: { producers: { perPartitionMax: 1_000, expireMs: 60_000 } },
+    ...change,
+  });
+  return { clock, view, groups, topic, replica, replicas, dataPlane };
+}

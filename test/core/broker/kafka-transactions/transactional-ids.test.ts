@@ -1,0 +1,93 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ownedId } from "../../../../src/base/access/producer-owner.js";
+import { transactionLimits } from "../../../../src/base/limits.js";
+import type { IdResult, IdStep, KafkaInstance } from "../../../../src/core/broker/kafka-transactions/id-steps.js";
+import { PRODUCER_EPOCH_MAX, TransactionalIds } from "../../../../src/core/broker/kafka-transactions/transactional-ids.js";
+import { encodeSteps } from "../../../../src/core/broker/transactions/steps-codec.js";
+
+const instance = (producerId: number, producerEpoch: number): KafkaInstance => ({ producerId, producerEpoch });
+const init = (spareId: number, replaces?: KafkaInstance, transactionalId = "id"): IdStep => ({
+  kind: "init",
+  transactionalId,
+  timeoutMs: 1,
+  spareId,
+  replaces,
+});
+const add = (by: KafkaInstance, participants = [1]): IdStep => ({ kind: "add", transactionalId: "id", ...by, participants });
+const end = (by: KafkaInstance, commit: boolean, epochMax = 100): IdStep => ({ kind: "end", transactionalId: "id", ...by, commit, epochMax });
+const started = (producerId: number, producerEpoch: number): IdResult => ({ producerId, producerEpoch, hasAborted: false });
+
+function apply(ids: TransactionalIds, steps: readonly IdStep[], acceptedTimeMs = 1_000): readonly IdResult[] {
+  ids.apply({ body: encodeSteps(steps.map((step) => JSON.stringify(step))), acceptedTimeMs });
+  return ids.results;
+}
+
+test("a retried request for the next epoch gets the same epoch, unless another instance has started since", () => {
+  const results = apply(new TransactionalIds(), [
+    init(6),
+    init(12, instance(6, 0)),
+    init(18, instance(6, 0)),
+    init(24),
+    init(30, instance(6, 0)),
+    init(36, instance(6, 1)),
+  ]);
+  assert.deepEqual(results, [started(6, 0), started(6, 1), started(6, 1), started(6, 2), "fenced", "fenced"]);
+});
+
+test("a retried end succeeds before and after the markers, and the opposite one is refused", () => {
+  const ids = new TransactionalIds();
+  const by = instance(6, 0);
+  assert.deepEqual(apply(ids, [init(6), end(by, true), end(by, false)]).slice(1), ["contradicts", "done"]);
+  assert.deepEqual(apply(ids, [add(by), end(by, true), end(by, true), end(by, false), add(by)]), ["done", "decides", "done", "contradicts", "busy"]);
+  assert.deepEqual(apply(ids, [{ kind: "complete", producerId: 6, epoch: 0 }, end(by, true), end(by, false)]), ["done", "done", "contradicts"]);
+  // The last step has waited in the coordinator since the first transaction.
+  assert.deepEqual(apply(ids, [add(by), end(by, true, 0)]), ["done", "contradicts"]);
+});
+
+test("after the last epoch an id gets a new producer id, and the commit under the old one is still known", () => {
+  const ids = new TransactionalIds();
+  const last = instance(6, PRODUCER_EPOCH_MAX);
+  apply(ids, [...Array.from({ length: PRODUCER_EPOCH_MAX + 1 }, () => init(6)), add(last), end(last, true)]);
+  assert.deepEqual(apply(ids, [init(12, last), init(18, last), add(last)]), [started(12, 0), started(12, 0), "unknown"]);
+  const restored = new TransactionalIds();
+  restored.decode(ids.encode());
+  assert.equal(restored.transaction({ producerId: 6, epoch: 0 })?.isCommitted, true);
+  for (const each of [ids, restored]) apply(each, [{ kind: "complete", producerId: 6, epoch: 0 }, add(instance(12, 0))]);
+  assert.deepEqual(restored.encode(), ids.encode());
+  assert.equal(ids.ofProducer(6), undefined);
+});
+
+test("no transaction gets a name that was aborted before it began", () => {
+  const ids = new TransactionalIds();
+  apply(ids, [init(6), { kind: "abort", producerId: 6, epoch: 4 }, add(instance(6, 0))]);
+  assert.equal(ids.ofProducer(6)?.transaction?.epoch, 5);
+});
+
+test("a full coordinator refuses a new id until the oldest one has been idle for an hour, and a transaction has a limit of partitions", () => {
+  const ids = new TransactionalIds();
+  const { producersPerCoordinator, producerIdleMs, participants } = transactionLimits;
+  apply(ids, [init(6), ...Array.from({ length: producersPerCoordinator - 1 }, (_, n) => init(12 + 6 * n, undefined, `other-${n}`))]);
+  const tooMany = Array.from({ length: participants + 1 }, (_, n) => n);
+  assert.deepEqual(apply(ids, [init(1, undefined, "new"), add(instance(6, 0), tooMany)]), ["full", "full"]);
+  assert.deepEqual(apply(ids, [init(1, undefined, "new"), add(instance(6, 0))], 1_000 + producerIdleMs), [started(1, 0), "unknown"]);
+});
+
+const fairInit = (owner: string, spareId: number, transactionalId = "id", replaces?: KafkaInstance): IdStep =>
+  ({ ...init(spareId, replaces, transactionalId), owner, isFair: true }) as IdStep;
+
+test("a user who fills a coordinator neither locks out other users nor displaces their idle ids, also after a snapshot", () => {
+  const filled = new TransactionalIds();
+  const { producersPerCoordinator, producerIdleMs } = transactionLimits;
+  apply(filled, [fairInit("ada", 6), ...Array.from({ length: producersPerCoordinator - 1 }, (_, n) => fairInit("eve", 12 + 6 * n, `eve-${n}`))]);
+  const ids = new TransactionalIds();
+  ids.decode(filled.encode());
+  assert.deepEqual(apply(ids, [fairInit("eve", 1, "more"), fairInit("bob", 2, "bob")]), ["full", started(2, 0)]);
+  assert.deepEqual(apply(ids, [fairInit("eve", 1, "more"), add(instance(6, 0))], 1_000 + producerIdleMs), [started(1, 0), "done"]);
+});
+
+test("the next instance replaces a producer id without an owner, and a running producer keeps it", () => {
+  const [first, second] = [ownedId(12, "id"), ownedId(18, "id")];
+  const steps = [init(6), fairInit("ada", first, "id", instance(6, 0)), fairInit("ada", first), add(instance(6, 1)), fairInit("ada", second)];
+  assert.deepEqual(apply(new TransactionalIds(), steps), [started(6, 0), started(6, 1), started(first, 0), "unknown", started(first, 1)]);
+});

@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import type { QuireError } from "../../../../src/base/errors.js";
+import { MERGED_BATCHES_LEVEL } from "../../../../src/base/feature-level.js";
+import type { DataPlaneOptions } from "../../../../src/core/broker/data-plane.js";
+import type { OfferedBatch, ProduceRequest, ProduceResult } from "../../../../src/core/broker/data-plane-port.js";
+import { partsOf } from "../../../../src/core/broker/formats/merged-index.js";
+import { batchOf } from "../../../support/batches.js";
+import { AT, fixture } from "../fixture.js";
+
+/** A leader that is writing an entry with the record at offset 0. Its rounds do not wait for the end of the turn. */
+export function busyLeader(change: Partial<DataPlaneOptions> = {}, featureLevel = MERGED_BATCHES_LEVEL) {
+  const scene = fixture(change);
+  const { dataPlane, replica, view, clock } = scene;
+  clock.soon = (run) => run();
+  view.featureLevel = featureLevel;
+  replica.commitsAtOnce = false;
+  dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch: batchOf(["first"]) }, () => {});
+  /** The offset or the reason of the refusal for each sent batch; undefined until it is answered. */
+  const answers: (number | string | undefined)[] = [];
+  const results: ProduceResult[] = [];
+  const send = (batch: OfferedBatch, request: Partial<ProduceRequest> = {}) => {
+    const at = answers.push(undefined) - 1;
+    return dataPlane.produce({ ...AT, acks: "quorum", timeoutMs: 1_000, batch, ...request }, (outcome) => {
+      assert.equal(answers[at], undefined, "one outcome");
+      answers[at] = outcome instanceof Error ? (outcome as QuireError).reason : outcome.baseOffset;
+      if (!(outcome instanceof Error)) results.push(outcome);
+    });
+  };
+  /** The record counts of the parts of each entry after the first. */
+  const entries = (): number[][] => replica.frames.slice(1).map((frame) => partsOf(frame).map(({ recordCount }) => recordCount));
+  return { ...scene, send, answers, results, entries };
+}

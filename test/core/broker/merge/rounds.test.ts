@@ -1,0 +1,90 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { QuireError } from "../../../../src/base/errors.js";
+import { MERGED_BATCHES_LEVEL } from "../../../../src/base/feature-level.js";
+import { term } from "../../../../src/base/ids.js";
+import { limits } from "../../../../src/base/limits.js";
+import { batchOf } from "../../../support/batches.js";
+import { settle } from "../../../support/fake-clock.js";
+import { FakeReplica } from "../../../support/fake-replica.js";
+import { fixture } from "../fixture.js";
+
+/** A broker that leads three topics with syncs and one without. Its clock stands still, so no timer fires. */
+function leader() {
+  const { clock, view, replicas, dataPlane } = fixture();
+  view.featureLevel = MERGED_BATCHES_LEVEL;
+  const lead = (topic: string, flush = "batch") => {
+    const info = view.addTopic(topic);
+    Object.assign(info, { settings: { ...info.settings, flush } });
+    const replica = new FakeReplica(info.assignments[0]?.replicaSetId ?? assert.fail());
+    replica.commitsAtOnce = false;
+    replicas.set(replica.replicaSetId, replica);
+    const send = async (value = "x"): Promise<void> => {
+      dataPlane.produce({ topic, partition: 0, acks: "quorum", timeoutMs: 10_000, batch: batchOf([value]) }, () => {});
+      await settle();
+    };
+    return { replica, send };
+  };
+  const topics = { a: lead("a"), b: lead("b"), c: lead("c"), unsynced: lead("unsynced", "interval") };
+  /** The number of records in each entry, by topic. */
+  const entries = async (): Promise<number[][]> => {
+    await settle();
+    return Object.values(topics).map(({ replica }) => replica.frames.map(({ batch }) => batch.recordCount));
+  };
+  return { ...topics, clock, entries };
+}
+
+test("the batches of one turn become one entry for each partition, without a timer", async () => {
+  const { a, b, entries } = leader();
+  await Promise.all([a.send(), b.send(), a.send()]);
+  assert.deepEqual(await entries(), [[2], [1], [], []]);
+});
+
+test("batches of all partitions wait until the round's entry is synced, committed or refused, or is overdue", async () => {
+  const ends: ((scene: ReturnType<typeof leader>) => void)[] = [
+    ({ a }) => a.replica.syncAll(),
+    ({ a }) => a.replica.commitAll(),
+    ({ a }) => a.replica.failAll(new QuireError("QUORUM_UNAVAILABLE", "no quorum")),
+    ({ clock }) => clock.advance(100),
+  ];
+  for (const end of ends) {
+    const scene = leader();
+    const { a, b, c, entries } = scene;
+    for (const topic of [a, b, c, b]) await topic.send();
+    assert.deepEqual(await entries(), [[1], [], [], []]);
+    end(scene);
+    assert.deepEqual((await entries()).slice(1), [[2], [1], []], String(end));
+  }
+});
+
+test("a slow log skips rounds, and its late sync does not end another round", async () => {
+  const { a, b, entries } = leader();
+  await Promise.all([a.send(), b.send()]);
+  await Promise.all([a.send(), b.send()]);
+  b.replica.syncAll();
+  assert.deepEqual(await entries(), [[1], [1, 1], [], []]);
+  a.replica.syncAll();
+  await a.send();
+  assert.deepEqual(await entries(), [[1], [1, 1], [], []]);
+  b.replica.syncAll();
+  assert.deepEqual(await entries(), [[1, 2], [1, 1], [], []]);
+});
+
+test("a large batch and a topic without syncs neither wait for a round nor hold one up", async () => {
+  const { a, b, c, unsynced, entries } = leader();
+  const large = "x".repeat(limits.mergedPartBytes);
+  await Promise.all([a.send(), a.send(large), a.send()]);
+  await b.send();
+  await c.send(large);
+  await unsynced.send();
+  assert.deepEqual(await entries(), [[1, 1], [1], [1], [1]]);
+});
+
+test("a round whose batches are all refused holds up nothing", async () => {
+  const { a, b, entries } = leader();
+  const sent = a.send();
+  a.replica.term = term(a.replica.term + 1);
+  await sent;
+  await b.send();
+  assert.deepEqual(await entries(), [[], [1], [], []]);
+});

@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { installedModules } from "../../../../src/core/broker/installed-modules.js";
+import { ModuleTicks } from "../../../../src/core/broker/partition/module-ticks.js";
+import { EntryKind } from "../../../../src/core/replica/replica-ports.js";
+import { batchOf, headerOf } from "../../../support/batches.js";
+import { settle } from "../../../support/fake-clock.js";
+import { fixture } from "../fixture.js";
+
+test("a leader forgets idle producers by an entry in the log, and proposes nothing where nobody writes", async () => {
+  const { dataPlane, replica, clock } = fixture();
+  const ticks = new ModuleTicks(
+    {
+      replicas: () => [replica],
+      leaderships: dataPlane.leaderships,
+      clock,
+      settings: { producers: { expireMs: 60_000, perPartitionMax: 1_000 } },
+    },
+    installedModules,
+  );
+  const entries = (): number => replica.frames.filter(({ kind }) => kind === EntryKind.producers).length;
+  const pass = async (ms: number): Promise<void> => {
+    for (let passed = 0; passed < ms; passed += 1_000) {
+      clock.advance(1_000);
+      await settle();
+    }
+  };
+  replica.propose({ kind: EntryKind.records, batch: { ...headerOf(batchOf(["a"])), producerId: 7 }, body: batchOf(["a"]).body }, () => {});
+  await settle();
+  await pass(59_000);
+  assert.ok(replica.producers.get(7) !== undefined);
+  assert.equal(entries(), 1, "one entry begins to count the idle time");
+  replica.serving = false;
+  await pass(10_000);
+  assert.ok(replica.producers.get(7) !== undefined);
+  replica.serving = true;
+  await pass(10_000);
+  assert.deepEqual([replica.producers.size, entries()], [0, 2]);
+  await pass(200_000);
+  assert.equal(entries(), 2);
+  ticks.stop();
+});

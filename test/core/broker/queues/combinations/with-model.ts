@@ -1,0 +1,36 @@
+import { RandomStream } from "../../../../../src/testing/kernel/random-stream.js";
+import { startTestCluster } from "../../../../../src/testing/start-test-cluster.js";
+import { type GroupSpec, JobSpecs } from "./job-spec.js";
+import { ModelRun } from "./model-run.js";
+import { RandomOperations } from "./random-operations.js";
+
+interface ModelOptions {
+  readonly seed: number;
+  readonly brokers: number;
+  /** Replace the drawn ones. */
+  readonly groups?: readonly GroupSpec[];
+}
+
+/** Runs a script on a cluster and its model, and then ends all jobs. An error lists the operations. */
+export async function withModel(
+  { seed, brokers, groups }: ModelOptions,
+  script: (run: ModelRun, operations: RandomOperations) => Promise<void>,
+): Promise<void> {
+  const cluster = await startTestCluster({ seed, brokers, now: Date.UTC(2030, 0) });
+  const specs = new JobSpecs(new RandomStream(seed, "jobs"));
+  const lines: string[] = [];
+  try {
+    const run = new ModelRun(cluster, await cluster.connect(), groups ?? specs.groups, lines);
+    const operations = new RandomOperations(run, specs);
+    await run.start();
+    await script(run, operations);
+    while (await operations.finishSome()) await run.agree();
+    run.forgetLookups();
+    await run.agree();
+    await run.checkEffects();
+  } catch (cause) {
+    throw new Error([`the operations of seed ${seed}:`, ...lines, `FAILED: ${cause}`].join("\n"), { cause });
+  } finally {
+    await cluster.stop();
+  }
+}

@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { queueLimits } from "../../../../../src/base/limits.js";
+import { ByteReader, ByteWriter } from "../../../../../src/core/broker/formats/bytes.js";
+import { AmqpGroupState } from "../../../../../src/core/broker/queues/state/amqp-group-state.js";
+import { JOB_BYTES } from "../../../../../src/core/broker/queues/state/dead-letters.js";
+import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.js";
+import { UNTRIED } from "../../../../../src/core/broker/queues/state/tried-jobs.js";
+import { amqpGroup } from "../message-limits/amqp-group.js";
+
+test("a new leader hands out marked and unmarked messages in the order of the log, requeued ones included", async () => {
+  const group = await amqpGroup({});
+  for (const body of ["a", "b", "c", "d", "e", "f"]) await group.publish([body], "bdf".includes(body) ? { ttlMs: 3_600_000 } : undefined);
+  assert.deepEqual(await group.take(3), ["a", "b", "c"]);
+  await group.settle("retry", 2, 0);
+
+  await group.failOver();
+
+  assert.deepEqual(await group.take(10), ["a", "c", "d", "e", "f"]);
+});
+
+test("a message that has failed again and again returns at once, and never runs alone", async () => {
+  const group = await amqpGroup({});
+  await group.publish(["a", "b"]);
+  for (let attempt = 0; attempt < 12; attempt++) {
+    assert.deepEqual(await group.take(2), ["a", "b"]);
+    await group.settle("fail", 1);
+    group.dispatcher().leases.expireAll("consumer");
+    await group.pass();
+  }
+});
+
+test("requeued messages do not fill an AMQP queue, but dead letters that wait do", () => {
+  const state = new GroupState(false, 0);
+  state.amqp = new AmqpGroupState();
+  const count = Math.ceil(queueLimits.triedBytesPerPartition / JOB_BYTES);
+  const dying = { ...UNTRIED, deadReason: "rejected" } as const;
+  for (let offset = 0; offset < count; offset++) state.tried.set(offset, UNTRIED);
+  assert.equal(state.isFull, false);
+  for (let offset = 0; offset < count; offset++) state.tried.set(offset, dying);
+  assert.equal(state.isFull, true);
+  state.tried.delete(0);
+  assert.equal(state.isFull, false);
+});
+
+test("a snapshot keeps the consumers in their order", () => {
+  const state = new GroupState(false, 0);
+  state.amqp = new AmqpGroupState();
+  for (const worker of ["b", "a"]) state.amqp.apply({ kind: "join", group: 1, worker, priority: 3, isExclusive: false });
+  const writer = new ByteWriter();
+  state.write(writer);
+  assert.deepEqual(GroupState.read(new ByteReader(writer.written)).amqp?.save(), state.amqp.save());
+});

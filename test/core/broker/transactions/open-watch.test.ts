@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { OpenWatch } from "../../../../src/core/broker/transactions/participant/open-watch.js";
+import type { Participant } from "../../../../src/core/broker/transactions/participant/participant.js";
+import type { TransactionServices } from "../../../../src/core/broker/transactions/transaction-services.js";
+import { FakeClock } from "../../../support/fake-clock.js";
+
+test("a broker asks about every open transaction, even if it has more of them than it asks about at once", async () => {
+  const clock = new FakeClock();
+  const asked = new Set<number>();
+  const askLeaders = (requests: readonly { producerId: number }[]) =>
+    requests.map(({ producerId }) => {
+      asked.add(producerId);
+      return Promise.resolve("open");
+    });
+  const watch = new OpenWatch({ clock, askLeaders } as unknown as TransactionServices);
+  const open = new Map(Array.from({ length: 12_000 }, (_, at) => [{ producerId: at + 1, epoch: 0 }, clock.monotonicMs()]));
+  watch.add({ isLed: true, open, replica: { replicaSetId: 1 } } as unknown as Participant);
+
+  clock.advance(100);
+  await nextTurn();
+  assert.equal(asked.size, 10_000);
+  clock.advance(100);
+
+  assert.equal(asked.size, 12_000);
+  watch.close();
+});

@@ -1,0 +1,210 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { QuireError } from "../../../../src/base/errors.js";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
+import { METADATA_REPLICA_SET } from "../../../../src/base/ids.js";
+import { decodeFoundingRecord, encodeFoundingRecord, makeFoundingRecord } from "../../../../src/core/cluster/formation/cluster-membership.js";
+import { decodeCommand, encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.js";
+import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
+import type { MetadataCommand } from "../../../../src/core/cluster/metadata/metadata-sections.js";
+import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.js";
+import { EntryKind, type Frame } from "../../../../src/core/replica/replica-ports.js";
+import { broker, founding, node, spec } from "../examples.js";
+import { clusterOfThree, type FakeBroker, type FakeCluster } from "../fake-cluster.js";
+import { Founders } from "../formation/fake-founders.js";
+import { change } from "../group-examples.js";
+import { releasedCommands, releasedFoundingRecord, releasedSnapshot } from "./released-metadata.js";
+
+const refusal =
+  (reason: string, message = /./) =>
+  (error: unknown): boolean =>
+    error instanceof QuireError && error.reason === reason && message.test(error.message);
+
+const at = (cluster: FakeCluster, nodeId: number): FakeBroker => cluster.brokers.get(node(nodeId)) ?? assert.fail(`broker ${nodeId} is down`);
+
+/** A state at the newest level, with the brokers of `founding(1, 2, 3)`. */
+function raisedState(): MetadataState {
+  const state = new MetadataState(founding(1, 2, 3));
+  state.apply({ kind: "raise-feature-level", featureLevel: NEWEST_FEATURE_LEVEL, incarnations: ["disk-1", "disk-2", "disk-3"] });
+  return state;
+}
+
+test("at level 1 the founding record, commands and snapshots are byte for byte those of the first release", () => {
+  const record = decodeFoundingRecord(Buffer.from(releasedFoundingRecord));
+  const state = new MetadataState(record);
+  for (const command of releasedCommands) {
+    state.apply(decodeCommand(Buffer.from(command)));
+    assert.equal(encodeCommand(decodeCommand(Buffer.from(command)), state.sections.featureLevel.level).toString(), command);
+  }
+  assert.equal(state.sections.featureLevel.level, OLDEST_FEATURE_LEVEL);
+  assert.equal(state.snapshot().toString(), releasedSnapshot);
+  const restored = new MetadataState(record);
+  restored.restore(Buffer.from(releasedSnapshot));
+  assert.equal(restored.snapshot().toString(), releasedSnapshot);
+  const brokers = record.founders.map(({ replicaId: _, ...founder }) => founder);
+  assert.equal(encodeFoundingRecord(makeFoundingRecord("cluster-1", record.peerList, brokers)).toString(), releasedFoundingRecord);
+});
+
+test("a cluster begins at the smallest level that its founders support", async () => {
+  for (const [supported, expected] of [
+    [NEWEST_FEATURE_LEVEL, NEWEST_FEATURE_LEVEL],
+    [OLDEST_FEATURE_LEVEL, undefined],
+  ] as const) {
+    const founders = new Founders(1, 2, 3);
+    founders.at(2).featureLevel = supported;
+    await founders.startAll();
+    await founders.clock.until(() => founders.formed);
+    for (const { membership } of founders.all.values()) {
+      assert.ok(membership);
+      assert.equal(membership.founding.featureLevel, expected);
+      assert.equal(new MetadataState(membership.founding).sections.featureLevel.level, expected ?? OLDEST_FEATURE_LEVEL);
+    }
+  }
+});
+
+test("a broker refuses a founding record, a command and a snapshot of a newer level, and asks for its upgrade", () => {
+  const newer = NEWEST_FEATURE_LEVEL + 1;
+  assert.throws(() => decodeFoundingRecord(encodeFoundingRecord({ ...founding(1), featureLevel: newer })), refusal("INVALID_FIELD", /upgrade this broker/));
+  const raise = encodeCommand({ kind: "raise-feature-level", featureLevel: newer, incarnations: [] });
+  assert.throws(() => new MetadataState(founding(1)).apply(decodeCommand(raise)), refusal("UNSUPPORTED", /upgrade this broker/));
+  const snapshot = JSON.parse(raisedState().snapshot().toString()) as object;
+  const restored = new MetadataState(founding(1, 2, 3));
+  assert.throws(() => restored.restore(Buffer.from(JSON.stringify({ ...snapshot, featureLevel: newer }))), refusal("UNSUPPORTED", /upgrade this broker/));
+});
+
+test("the level of a snapshot is restored, whether it was taken before the raise or after it", () => {
+  const before = new MetadataState(founding(1, 2, 3)).snapshot();
+  const state = raisedState();
+  const after = state.snapshot();
+  state.restore(before);
+  assert.equal(state.sections.featureLevel.level, OLDEST_FEATURE_LEVEL);
+  state.restore(after);
+  assert.equal(state.sections.featureLevel.level, NEWEST_FEATURE_LEVEL);
+  assert.deepEqual(state.snapshot(), after);
+  assert.match(after.toString(), /^\{"version":2,/, "the first release refuses the snapshot by its version");
+});
+
+test("a raise that was proposed twice changes nothing the second time, and a lower level is ignored", () => {
+  const state = raisedState();
+  for (const featureLevel of [NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL]) {
+    state.apply({ kind: "raise-feature-level", featureLevel, incarnations: ["disk-1", "disk-2", "disk-3"] });
+    assert.equal(state.sections.featureLevel.level, NEWEST_FEATURE_LEVEL);
+  }
+});
+
+test("of a registration and a raise at the same time, the one that is applied second is refused", () => {
+  const registered = new MetadataState(founding(1, 2, 3));
+  registered.apply({ kind: "register-broker", broker: broker(4) });
+  assert.throws(
+    () => registered.apply({ kind: "raise-feature-level", featureLevel: 2, incarnations: ["disk-1", "disk-2", "disk-3"] }),
+    refusal("CONFLICT", /broker 4/),
+  );
+  assert.equal(registered.sections.featureLevel.level, OLDEST_FEATURE_LEVEL);
+
+  const raised = raisedState();
+  assert.throws(() => raised.apply({ kind: "register-broker", broker: broker(4) }), refusal("CONFLICT", /broker 4/));
+  raised.apply({ kind: "register-broker", broker: broker(4), featureLevel: NEWEST_FEATURE_LEVEL });
+  assert.ok(raised.sections.brokers.all.has(node(4)));
+});
+
+test("the controller raises the level once every broker supports it, and all brokers apply it", async () => {
+  const cluster = await clusterOfThree(founding(1, 2, 3));
+  assert.equal(await at(cluster, 1).controller.raiseFeatureLevel(), NEWEST_FEATURE_LEVEL);
+  for (const { view } of cluster.brokers.values()) assert.equal(view.featureLevel, NEWEST_FEATURE_LEVEL);
+  const { frames } = cluster.set(METADATA_REPLICA_SET);
+  const length = frames.length;
+  assert.equal(await at(cluster, 1).controller.raiseFeatureLevel(), NEWEST_FEATURE_LEVEL);
+  assert.equal(frames.length, length, "a second raise writes nothing");
+  await at(cluster, 1).controller.createTopic({ name: "orders" });
+  assert.match(frames.at(-1)?.body.toString() ?? "", /"version":2\}$/);
+});
+
+test("a raise names each broker that is not connected and each that is too old", async () => {
+  const cluster = await clusterOfThree(founding(1, 2, 3));
+  cluster.featureLevels.set(node(2), OLDEST_FEATURE_LEVEL);
+  const { incarnation, replicas } = await cluster.stop(node(2));
+  await cluster.boot(broker(2), at(cluster, 1).cluster.founding.founders[1]?.replicaId ?? assert.fail(), { incarnation, replicas });
+  await cluster.stop(node(3));
+  await assert.rejects(at(cluster, 1).controller.raiseFeatureLevel(), (error) => {
+    assert.ok(error instanceof QuireError);
+    assert.equal(error.reason, "FEATURE_LEVEL_UNSUPPORTED");
+    assert.match(error.message, /broker 2 at host2:9801 supports only level 1, broker 3 at host3:9801 is not connected; upgrade and start these brokers/);
+    assert.deepEqual(error.details, { featureLevel: NEWEST_FEATURE_LEVEL, brokers: "2,3" });
+    return true;
+  });
+  assert.equal(at(cluster, 1).view.featureLevel, OLDEST_FEATURE_LEVEL);
+});
+
+test("only the controller raises the level", async () => {
+  const cluster = await clusterOfThree(founding(1, 2, 3));
+  await assert.rejects(at(cluster, 2).controller.raiseFeatureLevel(), refusal("NOT_LEADER"));
+});
+
+test("a raise whose controller dies has an unknown outcome, and the next controller finishes it", async () => {
+  const cluster = await clusterOfThree(founding(1, 2, 3));
+  const raise = at(cluster, 1).controller.raiseFeatureLevel();
+  const stopped = cluster.stop(node(1));
+  await assert.rejects(raise, refusal("WRITE_OUTCOME_UNKNOWN"));
+  const disk = await stopped;
+  await cluster.elect(METADATA_REPLICA_SET, node(2));
+  assert.equal(at(cluster, 2).view.featureLevel, NEWEST_FEATURE_LEVEL, "the command had reached the other brokers");
+  assert.equal(await at(cluster, 2).controller.raiseFeatureLevel(), NEWEST_FEATURE_LEVEL);
+  const back = await cluster.boot(broker(1), cluster.founding.founders[0]?.replicaId ?? assert.fail(), disk);
+  assert.equal(back.view.featureLevel, NEWEST_FEATURE_LEVEL);
+});
+
+test("a raise that never reached another broker is lost with its controller, and the level stays", async () => {
+  const cluster = await clusterOfThree(founding(1, 2, 3));
+  const controller = at(cluster, 1);
+  const raise = controller.controller.raiseFeatureLevel();
+  cluster.set(METADATA_REPLICA_SET).frames.pop();
+  await cluster.stop(node(1));
+  await assert.rejects(raise, refusal("WRITE_OUTCOME_UNKNOWN"));
+  await cluster.elect(METADATA_REPLICA_SET, node(2));
+  assert.equal(at(cluster, 2).view.featureLevel, OLDEST_FEATURE_LEVEL);
+  await assert.rejects(at(cluster, 2).controller.raiseFeatureLevel(), refusal("FEATURE_LEVEL_UNSUPPORTED", /broker 1 at host1:9801 is not connected/));
+});
+
+test("a broker below the cluster's level cannot register, whether it is new or known", async () => {
+  const cluster = await clusterOfThree(founding(1, 2, 3));
+  const { controller } = at(cluster, 1);
+  await controller.registerBroker(broker(4), OLDEST_FEATURE_LEVEL);
+  await cluster.boot(broker(4), cluster.founding.founders[0]?.replicaId ?? assert.fail());
+  await controller.raiseFeatureLevel();
+  for (const tooOld of [broker(5), { ...broker(2), address: "moved:9701" }])
+    await assert.rejects(
+      controller.registerBroker(tooOld, OLDEST_FEATURE_LEVEL),
+      refusal("FEATURE_LEVEL_UNSUPPORTED", /supports feature level 1; .* upgrade broker [25]$/),
+    );
+  await controller.registerBroker(broker(5), NEWEST_FEATURE_LEVEL);
+  assert.deepEqual(at(cluster, 2).view.broker(node(5)), { ...broker(5), metadataReplicaId: 5 });
+});
+
+test("a view says which level each connected broker supports", async () => {
+  const cluster = await clusterOfThree(founding(1, 2, 3));
+  const { view } = at(cluster, 1);
+  view.onPeerUp(node(2), "disk-2", OLDEST_FEATURE_LEVEL);
+  await cluster.stop(node(3));
+  assert.deepEqual(
+    [1, 2, 3].map((nodeId) => view.featureLevelOf(node(nodeId))),
+    [NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, undefined],
+  );
+});
+
+test("commands of level 2 are dated by their frames, and those of level 1 by themselves", () => {
+  const machine = new MetadataMachine(founding(1, 2, 3));
+  const apply = (index: number, command: MetadataCommand, frame: Partial<Frame>): void =>
+    machine.apply({ ...frame, index, kind: EntryKind.command, body: encodeCommand(command) } as Frame);
+  const create = (name: string): MetadataCommand => ({
+    kind: "create-topic",
+    topicId: name,
+    createdMs: 5,
+    spec: { ...spec(name, 1, 1), writeQuorum: 1, readQuorum: 1 },
+    placements: [[node(1)]],
+  });
+  apply(1, { ...create("old") }, { version: 1, acceptedTimeMs: 0 });
+  apply(2, { ...create("new") }, { version: 2, acceptedTimeMs: 7 });
+  apply(3, { kind: "change-group", change: change(undefined, { nowMs: 5 }) }, { version: 2, acceptedTimeMs: 8 });
+  const { topics, groups } = machine.state.sections;
+  assert.deepEqual([topics.all.get("old")?.createdMs, topics.all.get("new")?.createdMs, groups.all.get("billing")?.emptySinceMs], [5, 7, 8]);
+});

@@ -1,0 +1,37 @@
+/** What a crash does to the disks of the simulation. */
+import { logIndex } from "../../../src/base/ids.js";
+import type { ModelCluster } from "./model-cluster.js";
+import type { ModelNode } from "./model-node.js";
+import type { SeededRandom } from "./seeded-random.js";
+
+/** Keeps any prefix of the unsynced entries. An unsynced truncation may be undone. */
+export function loseUnsynced(random: SeededRandom, node: ModelNode): void {
+  const { disk } = node;
+  if (node.saves.length > 0 && random.oneIn(2)) disk.hardState = node.saves[random.below(node.saves.length)] ?? disk.hardState;
+  let common = 0;
+  while (common < node.entries.length && disk.entries[common] === node.entries[common]) common++;
+  // A checkpoint never goes beyond the synced log: above it, the entries from before a truncation may return.
+  disk.checkpoint = logIndex(random.oneIn(2) ? disk.start.index : Math.min(node.applied, disk.start.index + common));
+  if (node.installing !== undefined || random.oneIn(2)) return;
+  disk.entries = node.entries.slice(0, common + random.below(node.entries.length - common + 1));
+}
+
+/** Tears the unacknowledged end of the log, or removes acknowledged entries if fewer than W logs are damaged already. */
+export function damage(random: SeededRandom, cluster: ModelCluster, node: ModelNode): void {
+  const { disk } = node;
+  const quorums = cluster.nodes.flatMap(({ core }) =>
+    core ? [core.configuration, ...(core.configuration.incoming ? [core.configuration.incoming] : [])] : [],
+  );
+  const covered = Math.min(...quorums.map(({ w }) => w), 5) - 1;
+  const mayLose = cluster.damaged.has(node.id) || cluster.damaged.size < covered;
+  if (mayLose && disk.entries.length > 0 && random.oneIn(2)) {
+    const kept = random.below(disk.entries.length);
+    cluster.damaged.set(node.id, [...(cluster.damaged.get(node.id) ?? []), ...disk.entries.slice(kept)]);
+    disk.entries = disk.entries.slice(0, kept);
+  }
+  const end = disk.start.index + disk.entries.length;
+  const from = logIndex(Math.min(end + 1, disk.doubt?.from ?? end + 1));
+  disk.checkpoint = logIndex(Math.min(disk.checkpoint, end));
+  const kind = disk.doubt?.kind === "damaged" || (cluster.damaged.has(node.id) && random.oneIn(2)) ? "damaged" : "torn";
+  disk.doubt = { kind, from };
+}

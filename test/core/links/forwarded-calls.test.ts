@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import type * as grpc from "@grpc/grpc-js";
+import { ownCall } from "../../../src/base/call-context.js";
+import { nodeId } from "../../../src/base/ids.js";
+import { NoAnswerError } from "../../../src/base/no-answer-error.js";
+import { noOpMetrics } from "../../../src/base/ports.js";
+import { systemClock } from "../../../src/base/system-ports.js";
+import { ForwardedCalls } from "../../../src/core/links/forwarded-calls.js";
+import { PeerClient } from "../../../src/core/links/peer-client.js";
+import { dial } from "../../../src/wire/channel/grpc-channel.js";
+import { forwardedCaller, isForwarded } from "../../../src/wire/forwarding.js";
+import { createServer } from "../../../src/wire/server/grpc-server.js";
+import { adminService } from "../../../src/wire/services.js";
+import type { RpcServer } from "../../../src/wire/transport.js";
+import { listen } from "./peer-harness.js";
+
+const caller = { principal: "Zoë, team 7", address: "10.0.0.7:40123" };
+
+/** A broker that records the headers of each request. */
+async function startReceiver(context: TestContext) {
+  const received: grpc.Metadata[] = [];
+  const server = createServer({}) as RpcServer & grpc.Server;
+  const deleteTopic: grpc.handleUnaryCall<unknown, object> = (call, done) => {
+    received.push(call.metadata);
+    done(null, {});
+  };
+  server.addService({ DeleteTopic: adminService.DeleteTopic }, { DeleteTopic: deleteTopic });
+  context.after(() => server.forceShutdown());
+  return { received, address: `127.0.0.1:${await listen(server, 0)}` };
+}
+
+async function forward(context: TestContext, featureLevel: number | undefined, { address = "127.0.0.1:1", peerAddress = "127.0.0.1:1" }): Promise<void> {
+  const client = new PeerClient(dial, systemClock);
+  context.after(() => client.close());
+  const calls = new ForwardedCalls(client, { featureLevelOf: () => featureLevel }, noOpMetrics);
+  const to = { nodeId: nodeId(2), incarnation: "i2", address, peerAddress, rack: "" };
+  await calls.call(to, { ...ownCall(() => 5_000), caller }, adminService.DeleteTopic, { name: "orders" });
+}
+
+test("a broker that supports feature level 2 receives forwarded requests and their callers at its peer address", async (context) => {
+  const receiver = await startReceiver(context);
+  await forward(context, 2, { peerAddress: receiver.address });
+  const [headers] = receiver.received;
+  assert.ok(headers !== undefined && isForwarded(headers));
+  assert.deepEqual(forwardedCaller(headers), caller);
+});
+
+test("an older broker receives forwarded requests at its public address", async (context) => {
+  const receiver = await startReceiver(context);
+  await forward(context, 1, { address: receiver.address });
+  assert.ok(receiver.received[0] !== undefined && isForwarded(receiver.received[0]));
+});
+
+test("a request to a broker that does not listen, or has no link, was certainly not sent", async (context) => {
+  for (const featureLevel of [2, undefined]) {
+    await assert.rejects(forward(context, featureLevel, {}), (error) => error instanceof NoAnswerError && !error.wasSent);
+  }
+});

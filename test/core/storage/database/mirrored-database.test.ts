@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import type { Database } from "../../../../src/core/storage/database/database.js";
+import { DatabaseContent } from "../../../../src/core/storage/database/database-content.js";
+import { MirroredDatabase } from "../../../../src/core/storage/database/mirrored-database.js";
+
+/** A database in memory with asynchronous batches. `delay` delays the answers to reads. */
+function inMemory(delay: () => Promise<void> = async () => undefined): Database {
+  const values = new Map<string, Buffer>();
+  return {
+    async get(key) {
+      const value = values.get(key);
+      await delay();
+      return value;
+    },
+    async batch(changes) {
+      await setImmediate();
+      for (const change of changes) change.type === "put" ? values.set(change.key, change.value) : values.delete(change.key);
+    },
+    async *entries(prefix) {
+      yield* [...values].filter(([key]) => key.startsWith(prefix));
+    },
+    keys: async (prefix) => [...values.keys()].filter((key) => key.startsWith(prefix)),
+    close: async () => undefined,
+  };
+}
+
+const mirrored = (first: Database, found: string[]): MirroredDatabase =>
+  new MirroredDatabase({
+    copies: [first, inMemory()],
+    content: new DatabaseContent(),
+    note: { sequence: 0, sum: 0, openings: 1 },
+    onDamaged: (at) => found.push(at),
+  });
+
+const put = (value: string) => [{ type: "put", key: "value/a", value: Buffer.from(value) }] as const;
+
+test("a value that changes during a read does not count as damaged", async () => {
+  const found: string[] = [];
+  let writing = Promise.resolve();
+  const database = mirrored(
+    inMemory(() => writing),
+    found,
+  );
+  await database.batch(put("old"));
+  writing = database.batch(put("new"));
+  assert.equal(String(await database.get("value/a")), "new");
+  assert.deepEqual(found, []);
+});
+
+test("a value that one copy has lost is read from the other one, also during uninterrupted batches", async () => {
+  const found: string[] = [];
+  const first = inMemory();
+  const database = mirrored(first, found);
+  await database.batch(put("kept"));
+  await first.batch([{ type: "del", key: "value/a" }], { sync: true });
+  first.keys = () => Promise.reject(new Error("a block cannot be read"));
+  let batches = 0;
+  const reading = Promise.all([database.get("value/a"), database.keys("value/")]);
+  let isRead = false;
+  void reading.then(() => (isRead = true));
+  while (!isRead && batches < 100) {
+    batches += 1;
+    await database.batch([]);
+  }
+  assert.deepEqual([String((await reading)[0]), (await reading)[1]], ["kept", ["value/a"]]);
+  assert.ok(batches < 100, "the read did not wait for the last batch");
+  assert.deepEqual(found.sort(), ["value/", "value/a"]);
+});

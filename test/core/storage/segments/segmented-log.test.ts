@@ -1,0 +1,80 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after } from "node:test";
+import { noOpMetrics } from "../../../../src/base/ports.js";
+import { systemClock } from "../../../../src/base/system-ports.js";
+import { TailCache } from "../../../../src/core/storage/cache/tail-cache.js";
+import { nodeFiles } from "../../../../src/core/storage/disk/node-files.js";
+import { JOURNAL_LIMITS, openJournal } from "../../../../src/core/storage/journal/journal.js";
+import { openSegmentedLog } from "../../../../src/core/storage/segments/open-segmented-log.js";
+import { OpenSegments } from "../../../../src/core/storage/segments/open-segments.js";
+import type { SegmentedLog } from "../../../../src/core/storage/segments/segmented-log.js";
+import { FakeClock } from "../../../support/fake-clock.js";
+import { recordOf } from "../../../support/journal-disk.js";
+import { MemoryStore } from "../../../support/memory-store.js";
+import { wallTime } from "../../../support/wall-time.js";
+import { logContract } from "../log-contract.js";
+
+const folder = await mkdtemp(join(tmpdir(), "quire-log-"));
+const logs: SegmentedLog[] = [];
+after(async () => {
+  await Promise.all(logs.map((log) => log.close()));
+  await journal.close();
+  await rm(folder, { recursive: true });
+});
+
+const store = new MemoryStore();
+const journalClock = new FakeClock();
+const journal = await openJournal({
+  files: nodeFiles,
+  folder: join(folder, "journal"),
+  store,
+  clock: journalClock,
+  metrics: noOpMetrics,
+  limits: JOURNAL_LIMITS,
+});
+
+/** Waits until all entries in the journal are in segments too. */
+async function rest(): Promise<void> {
+  while (journalClock.timers > 0) {
+    journalClock.advance(1_000);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+}
+
+for (const [name, cacheBytes, hasJournal] of [
+  ["segmented log", 1_000_000, false],
+  ["segmented log without a cache", 0, false],
+  ["segmented log over a journal", 0, true],
+] as const) {
+  const shared = {
+    files: nodeFiles,
+    tailCache: new TailCache(cacheBytes, journalClock),
+    openSegments: new OpenSegments(nodeFiles, 4),
+    isNew: true,
+    bootId: "",
+    raiseDataFormat: async () => undefined,
+  };
+  logContract(name, async (callbacks, settings) => {
+    let nowMs = 1_000_000;
+    const log = await openSegmentedLog({
+      ...shared,
+      folder: join(folder, String(logs.length)),
+      syncSeconds: noOpMetrics.histogram("quire_log_sync_duration_seconds", {}),
+      clock: systemClock,
+      time: wallTime({ wallMs: () => nowMs }),
+      settings,
+      callbacks,
+      ...(hasJournal && { journal: { journal, record: recordOf(logs.length) } }),
+    });
+    logs.push(log);
+    return {
+      log,
+      advance: (ms) => {
+        nowMs += ms;
+      },
+      ...(hasJournal && { rest }),
+    };
+  });
+}

@@ -1,0 +1,116 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { QuireError } from "../../../../../src/base/errors.js";
+import { Outbox } from "../../../../../src/protocols/amqp/listener/channel/outbox.js";
+import type { Content } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
+import { UnconfirmedMemory } from "../../../../../src/protocols/amqp/listener/connection/unconfirmed-memory.js";
+import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
+import type { FieldTable } from "../../../../../src/protocols/amqp/model/field-table.js";
+import type { AmqpQueue, Published, Refusals } from "../../../../../src/protocols/amqp/service/amqp-queue.js";
+import { FakeClock, settle } from "../../../../support/fake-clock.js";
+import { fakeSessionCall } from "../../../../support/fake-session-call.js";
+
+const DISK_FULL = new QuireError("DISK_FULL", "full");
+const { call } = fakeSessionCall();
+
+/** A queue whose batches the test answers. */
+function fakeQueue() {
+  const batches: { readonly tags: number[]; answer(error?: QuireError): Promise<unknown> }[] = [];
+  const publish = (copies: readonly Published[]) =>
+    new Promise<Refusals>((resolve) => {
+      const answer = (error?: QuireError) => {
+        resolve(new Map(error === undefined ? [] : copies.map((_, at) => [at, error])));
+        return settle();
+      };
+      batches.push({ tags: copies.map(({ message }) => Number(message.routingKey)), answer });
+    });
+  const batch = (at: number) => batches[at] ?? assert.fail(`the queue has only ${batches.length} batches`);
+  return { batches, batch, publish, backlog: () => undefined };
+}
+
+type FakeQueue = ReturnType<typeof fakeQueue>;
+
+function setUp() {
+  const clock = new FakeClock();
+  const outcomes: [number, string | undefined][] = [];
+  const holds: { readonly until: Promise<unknown>; readonly reason: string | undefined }[] = [];
+  const hold = (until: Promise<unknown>, reason?: string) => void holds.push({ until, reason });
+  const port = { routing: { clock }, isOpen: true, hold, connection: { unconfirmed: new UnconfirmedMemory(hold) } };
+  const outbox = new Outbox(port, { finished: (tag, refusal) => outcomes.push([tag, refusal?.error.reason]), flush() {} });
+  const add = (queues: readonly FakeQueue[], tag: number, content: Content = { body: Buffer.alloc(0), properties: {} }) =>
+    outbox.add({ message: { exchange: "", routingKey: `${tag}`, ...content }, queues: queues as unknown as AmqpQueue[], delayed: new Set() }, tag);
+  const publish = (queues: readonly FakeQueue[], ...tags: number[]) => {
+    for (const tag of tags) add(queues, tag);
+    outbox.flush(call);
+  };
+  const nextAttempt = () => {
+    clock.advance(amqpLimits.fullDiskRetryMs);
+    return settle();
+  };
+  return { port, outbox, outcomes, holds, add, publish, nextAttempt, queue: fakeQueue() };
+}
+
+test("a message is finished when all its queues have answered, and one refusal is its outcome", async () => {
+  const { outcomes, publish, queue } = setUp();
+  const other = fakeQueue();
+  publish([queue, other], 1);
+  await other.batch(0).answer(new QuireError("QUEUE_FULL", "full"));
+  assert.deepEqual(outcomes, []);
+  await queue.batch(0).answer();
+  assert.deepEqual(outcomes, [[1, "QUEUE_FULL"]]);
+});
+
+test("a full disk blocks the publisher, and its messages are written in order when there is space", async () => {
+  const { outbox, outcomes, holds, publish, nextAttempt, queue } = setUp();
+  publish([queue], 1, 2);
+  publish([queue], 3);
+  await queue.batch(0).answer(DISK_FULL);
+  publish([queue], 4);
+  await queue.batch(1).answer(DISK_FULL);
+  await nextAttempt();
+  await queue.batch(2).answer(DISK_FULL);
+  assert.deepEqual([outcomes, holds.map(({ reason }) => reason)], [[], ["low on disk"]]);
+  await nextAttempt();
+  assert.deepEqual(queue.batch(3).tags, [1, 2, 3, 4]);
+  await queue.batch(3).answer();
+  await (holds[0] ?? assert.fail("the publisher is held")).until;
+  assert.deepEqual([outcomes.flat().filter(Boolean), outbox.settled()], [[1, 2, 3, 4], undefined]);
+});
+
+test("messages that met a full disk are refused if a later one was written, so that none overtakes another", async () => {
+  const { outcomes, publish, nextAttempt, queue } = setUp();
+  publish([queue], 1);
+  publish([queue], 2);
+  await queue.batch(0).answer(DISK_FULL);
+  await queue.batch(1).answer();
+  await nextAttempt();
+  assert.deepEqual([outcomes.flat(), queue.batches.length], [[1, "DISK_FULL", 2, undefined], 2]);
+});
+
+test("a closed channel stops waiting for disk space", async () => {
+  const { port, outbox, outcomes, publish, nextAttempt, queue } = setUp();
+  publish([queue], 1);
+  await queue.batch(0).answer(DISK_FULL);
+  port.isOpen = false;
+  await nextAttempt();
+  await queue.batch(1).answer(DISK_FULL);
+  await outbox.settled();
+  assert.deepEqual(outcomes, [[1, "DISK_FULL"]]);
+});
+
+test("publishes pause while small messages keep much memory, in their headers or their read buffers", async () => {
+  const headers: FieldTable = [["a", { type: "A", value: Array(amqpLimits.unconfirmedBytes / 1_024).fill({ type: "V" }) }]];
+  for (const contentOf of [
+    () => ({ body: Buffer.alloc(0), properties: { headers } }),
+    () => ({ body: Buffer.alloc(amqpLimits.unconfirmedBytes / 8).subarray(0, 1), properties: {} }),
+  ]) {
+    const { outbox, holds, add, queue } = setUp();
+    for (let tag = 1; tag < 8; tag++) add([queue], tag, contentOf());
+    assert.equal(holds.length, 0);
+    add([queue], 8, contentOf());
+    assert.equal(holds.length, 1);
+    outbox.flush(call);
+    await queue.batch(0).answer();
+    await (holds[0] ?? assert.fail("the publisher is held")).until;
+  }
+});

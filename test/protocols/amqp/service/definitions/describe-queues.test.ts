@@ -1,0 +1,23 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ownCall } from "../../../../../src/base/call-context.js";
+import { describeQueues, type QueueStatistics } from "../../../../../src/protocols/amqp/service/definitions/describe-queues.js";
+import type { Routing } from "../../../../../src/server/routing/routing.js";
+import { FakeClock } from "../../../../support/fake-clock.js";
+
+test("while new statistics take long, queues are listed after a second with their previous numbers", async () => {
+  const clock = new FakeClock();
+  const queue = { kind: "stored", topic: "jobs", spec: { vhost: "/", name: "jobs" }, rules: { type: "classic" } };
+  const routing = {
+    clock,
+    amqp: { topology: { vhosts: () => ["/"], queues: () => [queue] } },
+    view: { amqp: { queue: () => ({ group: 7 }) } },
+    queues: { view: { group: () => ({ name: "amqp" }) } },
+  } as unknown as Routing;
+  const group = { info: { id: 7 }, unreportedPartitions: 0, waiting: 3, delayed: 0, running: 0, retrying: 0, workers: 0, donePerSecond: 0, failedPerSecond: 0 };
+  const statistics: QueueStatistics = { cluster: () => new Promise(() => {}), latest: () => ({ snapshot: { queues: [group], topics: new Map() } }) };
+  const context = ownCall(() => 30_000);
+  const listed = describeQueues(routing, statistics, {}, context);
+  clock.advance(1_000);
+  assert.equal((await listed)[0]?.ready, 3);
+});

@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { patternNames } from "../../../../../src/protocols/amqp/service/definitions/pattern-names.js";
+
+test("literals, prefixes and alternatives become names, and all else is narrowed", () => {
+  const cases: readonly (readonly [pattern: string, names: string, isExact: boolean])[] = [
+    ["", "", true],
+    ["^$", "", true],
+    [".*", "*", true],
+    ["^.*$", "*", true],
+    ["^a$|", "*", true],
+    ["^orders$", "orders", true],
+    ["^orders", "orders*", true],
+    ["^(amq\\.gen.*|amq\\.default|(?:a|b)-in)$", "amq.gen* amq.default a-in b-in", true],
+    ["orders", "orders*", false],
+    ["^a|b$", "a* b", false],
+    ["^orders.eu$", "orders.eu", false],
+    ["^(a|b[0-9])$", "a", false],
+    ["^orders.+", "", false],
+    ["^ab*", "", false],
+    ["^a\\*$", "", false],
+    ["^(?!secret).*", "", false],
+    ["(?x)|^a b", "", false],
+    ["a)|b", "", false],
+    ["(a|b)".repeat(40), "", false],
+  ];
+  for (const [pattern, names, isExact] of cases) assert.deepEqual(patternNames(pattern), { names: names.split(" ").filter(Boolean), isExact }, pattern);
+});
+
+test("the names never match more than the expression, and the same if they are called exact", () => {
+  const tokens = fc.constantFrom("a", "b", "^", "$", ".*", ".", "\\.", "|", "(", ")", "(?:", "*", "?", "+", "[ab]", "[^|]", "{0}", "\\b");
+  const texts = [""];
+  for (const text of texts) if (text.length < 3) texts.push(`${text}a`, `${text}b`, `${text}.`);
+  const holds = (parts: string[]): void => {
+    const pattern = parts.join("");
+    const expression = compile(pattern);
+    fc.pre(expression instanceof RegExp);
+    const { names, isExact } = patternNames(pattern);
+    for (const text of texts.slice(1)) {
+      const isNamed = names.some((name) => (name.endsWith("*") ? text.startsWith(name.slice(0, -1)) : text === name));
+      if (isNamed || isExact) assert.equal(isNamed, expression.test(text), `${pattern} on ${text}`);
+    }
+  };
+  fc.assert(fc.property(fc.array(tokens, { minLength: 1, maxLength: 7 }), holds), { numRuns: 1_500, seed: 1 });
+});
+
+function compile(pattern: string): RegExp | undefined {
+  try {
+    return new RegExp(pattern);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,50 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type CallContext, ownCall } from "../../../../../src/base/call-context.js";
+import { QuireError } from "../../../../../src/base/errors.js";
+import { AMQP_LEVEL } from "../../../../../src/base/feature-level.js";
+import { MetadataLease } from "../../../../../src/protocols/amqp/service/topology/metadata-lease.js";
+import type { Routing } from "../../../../../src/server/routing/routing.js";
+import { FakeClock, settle } from "../../../../support/fake-clock.js";
+
+test("a broker that stays 1.5 s behind a stream of changes answers a declaration once it has the changes that came before", async () => {
+  const clock = new FakeClock();
+  const watchers = new Set<() => void>();
+  const watch = (changed: () => void) => {
+    watchers.add(changed);
+    return () => watchers.delete(changed);
+  };
+  const view = { ready: true, self: 2, controller: 1, featureLevel: AMQP_LEVEL, amqp: { version: 0 }, watch };
+  const forwarder = { run: async () => view.amqp.version + 15 };
+  const lease = new MetadataLease({ clock, view, forwarder } as unknown as Routing);
+  let versionSeen: number | undefined;
+  void lease.catchUp(ownCall(() => 30_000))?.then(() => {
+    versionSeen = view.amqp.version;
+  });
+  for (let change = 0; change < 40; change++) {
+    await settle();
+    clock.advance(100);
+    view.amqp.version += 1;
+    for (const changed of [...watchers]) changed();
+  }
+  assert.equal(versionSeen, 15);
+});
+
+test("a controller that takes 1.5 s for every answer delays a declaration, and does not fail it", async () => {
+  const clock = new FakeClock();
+  const view = { ready: true, self: 2, controller: 1, featureLevel: AMQP_LEVEL, amqp: { version: 3 }, watch: () => () => {} };
+  const run = ({ remainingMs }: CallContext) =>
+    new Promise((resolve, reject) => {
+      if (remainingMs() < 1_500) clock.after(remainingMs(), () => reject(new QuireError("DEADLINE", "no answer")));
+      else clock.after(1_500, () => resolve(3));
+    });
+  const lease = new MetadataLease({ clock, view, forwarder: { run } } as unknown as Routing);
+  const caughtUp = lease.catchUp(ownCall(() => 30_000));
+  const passTime = async (): Promise<void> => {
+    for (let step = 0; step < 120; step++) {
+      await settle();
+      clock.advance(100);
+    }
+  };
+  await assert.doesNotReject(Promise.all([caughtUp, passTime()]));
+});

@@ -1,0 +1,183 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { AMQP_LEVEL, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
+import { MIB, queueLimits } from "../../../../src/base/limits.js";
+import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.js";
+import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
+import { pack } from "../../../../src/protocols/amqp/model/packed.js";
+import { expiryMsOf } from "../../../../src/protocols/amqp/model/queue-ttl.js";
+import type { AmqpQueueSpec } from "../../../../src/protocols/amqp/model/topology.js";
+import { checkPolicyPattern } from "../../../../src/protocols/amqp/state/policy-table.js";
+import { founding, node, spec } from "../../../core/cluster/examples.js";
+import { at, exchangeSpec, policySpec, queueSpec, toExchange, toQueue } from "../../../support/amqp/specs.js";
+
+const placements = [[1, 2, 3].map(node)];
+
+function metadata(featureLevel = NEWEST_FEATURE_LEVEL) {
+  const state = new MetadataState({ ...founding(1, 2, 3), featureLevel });
+  const queue = (name: string, vhost = "/") => state.sections.amqp.vhosts.get(vhost)?.queues.get(name);
+  const newTopic = { topicId: "0123456789", createdMs: 0, spec: spec(""), placements };
+  return {
+    state,
+    queue,
+    declare(declared: AmqpQueueSpec, mayNameTopic = true) {
+      state.apply({ kind: "declare-amqp-queue", queue: pack(declared), topic: { ...newTopic, mayNameTopic } });
+      return queue(declared.name, declared.vhost) ?? assert.fail();
+    },
+    adopt: (name: string, topic: string, group?: string) =>
+      state.apply({ kind: "declare-amqp-queue", queue: pack(queueSpec(name)), topic: { topic, group, ownsTopic: group !== undefined } }),
+    createTopic: (name: string) => state.apply({ kind: "create-topic", ...newTopic, spec: spec(name) }),
+    bindings: () => state.sections.amqp.vhosts.get("/")?.bindings.all.map(({ source, destination }) => `${source}>${destination}`),
+    topics: () => [...state.sections.topics.all.keys()],
+    groups: () => state.sections.queues.groups().map(({ topic, name }) => `${topic}/${name}`),
+  };
+}
+
+test("a snapshot lacks the section until its first change, and a restored one continues alike", () => {
+  const [first, second] = [metadata(), metadata()];
+  first.state.apply({ kind: "create-vhost", vhost: "/" });
+  assert.ok(!first.state.snapshot().includes("amqp"));
+  first.state.apply({ kind: "create-vhost", vhost: "shop", defaultQueueType: "quorum" });
+  first.state.apply({ kind: "set-policy", policy: policySpec("p", "^q", { "max-length": 2 }) });
+  first.declare(queueSpec("q\udc80", {}, { arguments: [["n", { type: "u", value: 7 }]] }));
+  first.state.apply({ kind: "bind", binding: pack(toQueue("amq.headers", "q\udc80", "", { b: 1, a: { c: [true] } })) });
+
+  second.state.restore(first.state.snapshot());
+
+  assert.deepEqual(second.queue("q\udc80"), first.queue("q\udc80"));
+  for (const { state, declare, bindings } of [first, second]) {
+    assert.equal(declare(queueSpec("q2")).rules.lengthMax, 2);
+    state.apply({ kind: "unbind", binding: pack(toQueue("amq.headers", "q\udc80", "", { a: { c: [true] }, b: 1 })) });
+    assert.deepEqual(bindings(), []);
+  }
+  assert.deepEqual(JSON.parse(second.state.snapshot().toString()), JSON.parse(first.state.snapshot().toString()));
+});
+
+test("a queue takes no topic that exists, is reserved, or that its user may not use", () => {
+  const { state, declare, createTopic } = metadata();
+  state.apply({ kind: "create-vhost", vhost: "a.b" });
+  for (const name of ["taken", "twice", "amqp._2F.twice"]) createTopic(name);
+  const names = ["orders", "taken", "twice", "a b_c", "orders.amqp.dead", "quire.schemas"];
+  assert.deepEqual(
+    names.map((name) => declare(queueSpec(name)).topic),
+    ["orders", "amqp._2F.taken", "amqp._2F.twice_-01234567", "amqp._2F.a_20b__c", "amqp._2F.orders.amqp_2Edead", "amqp._2F.quire.schemas"],
+  );
+  assert.equal(declare(queueSpec("payments"), false).topic, "amqp._2F.payments");
+  assert.equal(declare(queueSpec("c", {}, { vhost: "a.b" })).topic, "amqp.a_2Eb.c");
+  assert.equal(declare(queueSpec("?".repeat(255))).topic.length, 249);
+});
+
+test("no deletion leaves half a queue", () => {
+  const { state, queue, declare, adopt, createTopic, bindings, topics, groups } = metadata();
+  const [own] = ["own", "by-topic"].map((name) => declare(queueSpec(name)));
+  createTopic("events");
+  for (const name of ["adopted", "by-group"]) adopt(name, "events");
+  for (const name of ["own", "by-topic", "adopted", "by-group"]) state.apply({ kind: "bind", binding: pack(toQueue("amq.fanout", name)) });
+  assert.throws(() => state.apply({ kind: "delete-queue", topic: "own", name: "amqp" }), { reason: "PRECONDITION_FAILED" });
+  state.apply({ kind: "delete-amqp-queue", ...at("own"), id: -1 });
+  assert.equal(groups().length, 4);
+
+  const changes = [
+    state.apply({ kind: "delete-amqp-queue", ...at("own"), id: own?.id ?? 0 }),
+    state.apply({ kind: "delete-topic", name: "by-topic" }),
+    state.apply({ kind: "delete-queue", topic: "events", name: `amqp-${queue("by-group")?.id}` }),
+    state.apply({ kind: "delete-amqp-queue", ...at("adopted"), id: queue("adopted")?.id ?? 0 }),
+  ];
+
+  for (const { change } of changes) assert.equal(change.amqp?.map(({ kind }) => kind).join(), "binding,queue");
+  assert.deepEqual([topics(), groups(), bindings(), state.sections.amqp.vhosts.get("/")?.queues.size], [["events"], [], [], 0]);
+});
+
+test("deleting an exchange deletes its bindings in both directions, and deleting a virtual host its topics", () => {
+  const { state, declare, adopt, bindings, topics } = metadata();
+  declare(queueSpec("q"));
+  adopt("second", "q");
+  state.apply({ kind: "declare-exchange", exchange: pack(exchangeSpec("x")) });
+  for (const binding of [toQueue("x", "q"), toExchange("x", "x"), toExchange("amq.topic", "x"), toQueue("amq.topic", "q")]) {
+    state.apply({ kind: "bind", binding: pack(binding) });
+  }
+  const deletion = { kind: "delete-exchange", ...at("x"), id: state.sections.amqp.vhosts.get("/")?.exchanges.get("x")?.id ?? 0 } as const;
+  assert.throws(() => state.apply({ ...deletion, ifUnused: true }), /in use/);
+  state.apply({ ...deletion, ifUnused: false });
+  assert.deepEqual(bindings(), ["amq.topic>q"]);
+  assert.deepEqual(state.apply({ kind: "delete-vhost", vhost: "/" }).change.topics, ["q"]);
+  assert.deepEqual(topics(), []);
+});
+
+test("a restored group keeps its id and its pause, and a refused adoption changes nothing", () => {
+  const { state, queue, adopt, createTopic } = metadata();
+  createTopic("q");
+  state.apply({ kind: "configure-queue", topic: "q", name: "amqp", create: "earliest", settings: { paused: true } });
+  adopt("q", "q", "amqp");
+  const group = state.sections.queues.group(1);
+  assert.deepEqual([queue("q")?.group, group?.settings.paused, group?.amqp?.name], [1, true, "q"]);
+  const before = state.snapshot();
+  assert.throws(() => adopt("other", "q", "amqp"), /belongs to another queue/);
+  assert.throws(() => adopt("other", "missing"), { reason: "TOPIC_NOT_FOUND" });
+  assert.deepEqual(state.snapshot(), before);
+});
+
+test("groups and the retention of streams follow the policies", () => {
+  const { state, declare } = metadata();
+  const { group = 0 } = declare(queueSpec("jobs"));
+  declare(queueSpec("log", { "x-queue-type": "stream", "x-max-length-bytes": 5 * MIB }));
+  const seen = () => {
+    const { retentionMs, retentionBytes } = state.sections.topics.all.get("log")?.settings ?? assert.fail();
+    return [state.sections.queues.group(group)?.amqp?.rules.messageTtlMs, retentionMs, retentionBytes];
+  };
+  state.apply({ kind: "set-policy", policy: policySpec("high", "o", { "message-ttl": 1 }, { priority: 1 }) });
+  state.apply({ kind: "set-policy", policy: policySpec("low", "s$", { "message-ttl": 2 }) });
+  state.apply({ kind: "set-policy", policy: policySpec("streams", "", { "max-age": "1h" }) });
+  assert.deepEqual(seen(), [1, 3_600_000, 5 * MIB]);
+  for (const name of ["high", "streams"]) state.apply({ kind: "delete-policy", ...at(name) });
+  assert.deepEqual(seen(), [2, 0, 5 * MIB]);
+  assert.throws(() => checkPolicyPattern(policySpec("p", "a(?!mq)", {})), /not valid in RE2's syntax.*higher priority/);
+});
+
+test("ignored keys select the policy, and a policy overrides a stream's retention, but not when a log of level 9 is replayed", () => {
+  const seen = [AMQP_LEVEL, NEWEST_FEATURE_LEVEL].map((level) => {
+    const { state, declare } = metadata(level);
+    state.apply({ kind: "set-policy", policy: policySpec("mirrored", "q", { "ha-mode": "all" }, { priority: 1 }) });
+    state.apply({ kind: "set-policy", policy: policySpec("large", "", { "max-length-bytes": 9 }) });
+    const stream = declare(queueSpec("log", { "x-queue-type": "stream", "x-max-length-bytes": 5 }));
+    return [declare(queueSpec("q1")).policy, declare(queueSpec("q2", { "x-queue-type": "quorum" })).policy, stream.rules.lengthBytesMax].join();
+  });
+  assert.deepEqual(seen, ["mirrored,mirrored,5", "mirrored,large,9"]);
+});
+
+test("a queue remembers a bounded number of former TTLs, and no message expires early for that", () => {
+  const { state, queue, declare } = metadata();
+  declare(queueSpec("q"));
+  for (let step = 1; step <= 20; step++) state.apply({ kind: "set-policy", policy: policySpec("p", "q", { "message-ttl": step }) }, 100 * step);
+  const { rules } = queue("q") ?? assert.fail();
+  assert.equal(rules.formerTtls?.length, amqpLimits.formerTtls);
+  assert.deepEqual(
+    [50, 1_850, 2_050].map((readyMs) => expiryMsOf(rules, readyMs) - readyMs),
+    [Number.POSITIVE_INFINITY, 18, 20],
+  );
+});
+
+test("the bytes of all objects are bounded, and a deletion makes room", () => {
+  const { state } = metadata();
+  const binding = (routingKey: string) => pack(toExchange("amq.direct", "amq.topic", routingKey));
+  const large = "x".repeat(amqpLimits.storedBytes - 1_000);
+  state.apply({ kind: "declare-exchange", exchange: pack(exchangeSpec(large)) });
+  state.apply({ kind: "bind", binding: binding("a".repeat(500)) });
+  assert.throws(() => state.apply({ kind: "bind", binding: binding("b".repeat(500)) }), { reason: "QUOTA_EXCEEDED" });
+  state.apply({ kind: "unbind", binding: binding("a".repeat(500)) });
+  state.apply({ kind: "bind", binding: binding("b".repeat(500)) });
+});
+
+test("AMQP queues leave the limit of queue groups to others, and recent changes are listed", () => {
+  const { state, declare } = metadata();
+  const [amqp = assert.fail()] = ["q0", "q1"].map((name) => declare(queueSpec(name)));
+  const { queues } = state.sections;
+  for (let count = 0; count < queueLimits.groups; count++) queues.createForAmqp({ topic: `other${count}`, name: "amqp", amqp });
+  const { version } = queues;
+  state.apply({ kind: "configure-queue", topic: "q0", name: "workers", create: "earliest", settings: {} });
+  state.apply({ kind: "delete-topic", name: "q1" });
+  assert.deepEqual(
+    [version + 2, version, 0].map((since) => queues.changedSince(since)?.map(({ topic }) => topic)),
+    [[], ["q0", "q1"], undefined],
+  );
+});

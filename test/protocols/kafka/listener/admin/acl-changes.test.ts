@@ -1,0 +1,91 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { AccessRule } from "../../../../../src/base/access/access.js";
+import { type Acl, type AclFilter, aclsOf, matches } from "../../../../../src/protocols/kafka/listener/admin/access/acl.js";
+import { creationsOf, deletionsOf } from "../../../../../src/protocols/kafka/listener/admin/access/acl-changes.js";
+
+const [ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS] = [7, 8, 10, 11];
+const [MATCH, LITERAL, PREFIXED, DENY] = [2, 3, 4, 2];
+const CLUSTER = { resourceType: 4, resourceName: "kafka-cluster" };
+
+const read: AccessRule = { principal: "user:ann", deny: false, operation: "read", resource: "topic", name: "Orders" };
+const acl = (fields: Partial<Acl> = {}): Acl => ({
+  ...{ resourceType: 2, resourceName: "Orders", patternType: LITERAL, principal: "User:ann", host: "*", operation: 3, permissionType: 3 },
+  ...fields,
+});
+const filter = (fields: Partial<AclFilter>): AclFilter => ({
+  ...{ resourceTypeFilter: 1, resourceNameFilter: null, patternTypeFilter: 1, principalFilter: null, hostFilter: null, operation: 1, permissionType: 1 },
+  ...fields,
+});
+const create = (acls: Partial<Acl>[], present: AccessRule[] = []) =>
+  creationsOf(acls.map(acl), (principal) => present.filter((rule) => rule.principal === principal));
+
+test("the ACLs of a rule create that rule", () => {
+  const rules: AccessRule[] = [
+    read,
+    { ...read, name: "*", deny: true, principal: "user:*" },
+    { ...read, operation: "alter", name: "shop.*" },
+    { ...read, resource: "group", name: "My group/*", principal: "role:oidc:Ops" },
+    { ...read, resource: "producer", operation: "write" },
+    { ...read, resource: "cluster", name: "", operation: "all" },
+  ];
+  for (const rule of rules) for (const created of create(aclsOf(rule))) assert.deepEqual(created, rule);
+  assert.deepEqual(aclsOf({ ...read, name: "shop.*" }), [acl({ resourceName: "shop.", patternType: PREFIXED })]);
+});
+
+test("an ACL is refused if its rule would allow more, or would have no effect", () => {
+  const cases: [Partial<Acl>, RegExp][] = [
+    [{ host: "192.0.2.1" }, /apply to all hosts/],
+    [{ resourceName: "shop*" }, /resource name/],
+    [{ resourceName: "", patternType: PREFIXED }, /resource name/],
+    [{ resourceName: "*", patternType: PREFIXED }, /resource name/],
+    [{ patternType: MATCH }, /pattern type/],
+    [{ principal: "User:CN=ann" }, /principal/],
+    [{ principal: "Group:ann" }, /principal/],
+    [{ operation: ALTER }, /ask for both/],
+    [{ operation: ALTER_CONFIGS }, /ask for both/],
+    [{ operation: DESCRIBE_CONFIGS }, /ask for both/],
+    [{ operation: 1 }, /no counterpart/],
+    [{ permissionType: 1 }, /ALLOW or DENY/],
+    [{ resourceType: 6 }, /resource type/],
+    [{ ...CLUSTER, operation: 5 }, /CREATE on topics/],
+    [{ ...CLUSTER, operation: ALTER_CONFIGS }, /no counterpart/],
+    [{ ...CLUSTER, operation: 12, permissionType: DENY }, /no counterpart/],
+  ];
+  for (const [fields, text] of cases) assert.match(String(create([fields])[0]), text, JSON.stringify(fields));
+  for (const each of create([{ operation: ALTER }, { operation: ALTER_CONFIGS, principal: "User:bob" }])) assert.ok(each instanceof Error);
+});
+
+test("an ACL that asks for what the user already has needs no rule", () => {
+  assert.deepEqual(create([{ ...CLUSTER, operation: 12 }]), [null]);
+  assert.deepEqual(create([{ operation: DESCRIBE_CONFIGS }], [read]), [null]);
+  assert.deepEqual(create([{ operation: DESCRIBE_CONFIGS }, { operation: DESCRIBE }]), [null, { ...read, operation: "describe" }]);
+  assert.ok(create([{ operation: DESCRIBE_CONFIGS, permissionType: DENY }], [{ ...read, deny: true }])[0] instanceof Error);
+});
+
+test("DESCRIBE_CONFIGS is refused if the ACL that would cover it is refused", () => {
+  for (const sibling of [{ operation: ALTER }, { ...CLUSTER, operation: 5 }]) {
+    for (const each of create([{ ...sibling, operation: DESCRIBE_CONFIGS }, sibling])) assert.ok(each instanceof Error);
+  }
+  assert.equal(create([{ operation: DESCRIBE_CONFIGS }, { operation: ALTER }, { operation: ALTER_CONFIGS }])[0], null);
+});
+
+test("the filter MATCH finds the ACLs that apply to a name, and the others compare names", () => {
+  const acls = ["Orders", "Ord*", "*", "Other", "Orders2*"].flatMap((name) => aclsOf({ ...read, name }));
+  const found = (fields: Partial<AclFilter>) => acls.filter((each) => matches(filter(fields), each)).map(({ resourceName }) => resourceName);
+  assert.deepEqual(found({ resourceNameFilter: "Orders", patternTypeFilter: MATCH }), ["Orders", "Ord", "*"]);
+  assert.deepEqual(found({ resourceNameFilter: "Orders" }), ["Orders"]);
+  assert.deepEqual(found({ patternTypeFilter: PREFIXED }), ["Ord", "Orders2"]);
+  assert.deepEqual([found({ principalFilter: "User:bob" }), found({ hostFilter: "192.0.2.1" }), found({ resourceTypeFilter: 3 })], [[], [], []]);
+});
+
+test("deleting half of a rule removes one that allows, and leaves one that denies", () => {
+  const allowed: AccessRule = { ...read, operation: "alter" };
+  const outcomes = (...operations: number[]) =>
+    deletionsOf(
+      operations.map((operation) => filter({ operation })),
+      [read, allowed, { ...allowed, deny: true }],
+    ).map(({ acls, refusal }) => [acls.length, refusal === undefined]);
+  assert.deepEqual(outcomes(ALTER).map(String), ["2,true", "1,false"]);
+  assert.deepEqual(outcomes(ALTER, ALTER_CONFIGS, ALTER).map(String), ["2,true", "2,true"]);
+});

@@ -1,0 +1,17 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { answerEach, ITEMS_MAX } from "../../../../../src/protocols/kafka/listener/admin/admin-steps.js";
+import { FakeClock } from "../../../../support/fake-clock.js";
+
+test("the broker does other work between the items of a long request", async () => {
+  const clock = new FakeClock();
+  const items = Array.from({ length: ITEMS_MAX }, (_, at) => at);
+  let answered = 0;
+  const answeredBefore = new Promise<number>((resolve) => clock.soon(() => resolve(answered)));
+  const answers = await answerEach(clock, items, async (item) => {
+    answered += 1;
+    return item;
+  });
+  assert.deepEqual(answers, items);
+  assert.ok((await answeredBefore) < 100);
+});

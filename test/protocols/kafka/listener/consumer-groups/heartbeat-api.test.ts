@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { silentLogger } from "../../../../../src/base/ports.js";
+import { describeGroup } from "../../../../../src/protocols/kafka/listener/consumer-groups/describe-api.js";
+import { answerHeartbeat } from "../../../../../src/protocols/kafka/listener/consumer-groups/heartbeat-api.js";
+import { TopicPatterns } from "../../../../../src/protocols/kafka/listener/consumer-groups/topic-patterns.js";
+import type { KafkaCall } from "../../../../../src/protocols/kafka/listener/server/api.js";
+import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
+import { ConsumerMembership } from "../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.js";
+import { defaultKafkaGroupSettings } from "../../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
+import type { MembershipHost } from "../../../../../src/protocols/kafka/state/groups/membership.js";
+import type { Routing } from "../../../../../src/server/routing/routing.js";
+import { FakeClock } from "../../../../support/fake-clock.js";
+import { TestGroup } from "../../state/groups/consumer/test-group.js";
+
+/** A call of a user who may do everything with these topics and groups. */
+function callOf(principal: string, ...names: string[]): KafkaCall {
+  const permissions = { allows: ({ name }: { name: string }) => names.includes(name) };
+  const may = async (_operation: string, _resource: string, name: string): Promise<boolean> => names.includes(name);
+  return { version: 1, clientId: "", caller: { principal, address: "127.0.0.1:1" }, permissions, may } as unknown as KafkaCall;
+}
+
+test("members and descriptions reveal only the groups and topics that their users may see", async () => {
+  const { topics } = new TestGroup().setTopic("open", 1).setTopic("secret", 1);
+  const view = { topic: (name: string) => topics.get(name), topics: () => [...topics.values()] };
+  const host = { view, clock: new FakeClock(), logger: silentLogger, settings: defaultKafkaGroupSettings, save: async () => undefined, checkRoom() {} };
+  const membership = new ConsumerMembership(host as unknown as MembershipHost, undefined);
+  const routing = { view, dataPlane: { kafkaGroups: { of: () => ({ open: () => membership, membership: () => membership }) } } } as unknown as Routing;
+  const fields = { groupId: "g", memberEpoch: 0, rebalanceTimeoutMs: 1, instanceId: null, rackId: null, serverAssignor: null, topicPartitions: [] };
+  const join = (call: KafkaCall, subscribedTopicNames: string[], subscribedTopicRegex: string | null = null) =>
+    answerHeartbeat(routing, new TopicPatterns(), { ...fields, memberId: call.caller.principal ?? "", subscribedTopicNames, subscribedTopicRegex }, call);
+  const guest = callOf("guest", "g", "open");
+  assert.equal((await join(callOf("stranger", "open"), ["open"])).errorCode, ErrorCode.GROUP_AUTHORIZATION_FAILED);
+  assert.equal((await join(guest, ["secret"])).errorCode, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+  assert.deepEqual((await join(guest, [], ".*")).assignment?.topicPartitions, [{ topicId: "open", partitions: [0] }]);
+  assert.equal((await describeGroup(routing, "g", guest)).members?.length, 1);
+  await join(callOf("root", "g", "secret"), ["secret"]);
+  assert.equal((await describeGroup(routing, "g", guest)).errorCode, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+  assert.equal((await describeGroup(routing, "g", callOf("stranger"))).errorCode, ErrorCode.GROUP_AUTHORIZATION_FAILED);
+});

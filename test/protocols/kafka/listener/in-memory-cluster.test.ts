@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { brokerConfigs } from "../../../../src/testing/broker-configs.js";
+import { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
+import { KafkaWorkload } from "../../../support/kafka-workload.js";
+
+test("a Kafka client of the in-memory cluster continues after the leader of its partition is killed", async () => {
+  const configs = brokerConfigs(3, {}, ["kafka"]);
+  await using cluster = new MemoryCluster({ seed: 1, dateMs: 1_000_000, configs });
+  await cluster.start();
+  const topic = (await cluster.connect()).topic("orders");
+  await topic.create({ partitions: 1, replicas: 3 });
+  const workload = new KafkaWorkload({ ...cluster.startClient(), brokers: configs.map(({ kafka }) => kafka.listen) }, { topic: "orders", partition: 0 });
+  await workload.produce();
+  await workload.consume();
+  cluster.restart((await topic.describe()).partitionStates[0]?.leader ?? assert.fail());
+  await workload.produce();
+  await workload.verify();
+  assert.deepEqual([workload.sent, workload.repeats > 0], [12, true]);
+});
+
+test("quiremq/testing contains no code of the Kafka listener", () => {
+  const bundle = readFileSync(new URL("../../../../src/testing/testing-bundle.js", import.meta.url), "utf8");
+  assert.match(bundle, /^\/\/ protocols\/grpc\//m);
+  assert.doesNotMatch(bundle, /^(\/\/ |import .*)protocols\/kafka\//m);
+});

@@ -1,0 +1,96 @@
+/** The trouble of one batch or one partition stays there. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { offerKafkaBatch } from "../../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
+import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.js";
+import { lasting, MqttScenario } from "../../../support/mqtt/mqtt-scenario.js";
+import { publishPacket } from "../../../support/mqtt/raw-client.js";
+
+/** Maps `frail/#` to a topic with one replica. Returns the node ids, beginning with that of the replica. */
+async function mapFrail({ client: { quire }, scenario }: MqttScenario): Promise<[number, number, number]> {
+  await quire.topic("frail").create({ partitions: 1, replicas: 1 });
+  await quire.mqtt().map("frail/#", "frail");
+  const nodeId = scenario.controller?.routing?.view.topic("frail")?.assignments[0]?.replicas[0]?.nodeId ?? assert.fail();
+  return [nodeId, (nodeId % 3) + 1, ((nodeId + 1) % 3) + 1];
+}
+
+test("a Kafka batch that cannot be unpacked is counted and skipped", () =>
+  MqttScenario.run(async (mqtt) => {
+    const [leader, other] = await mapFrail(mqtt);
+    const clients = [await mqtt.raw(leader), await mqtt.raw(other), await mqtt.raw(other, lasting("stored"))];
+    for (const client of clients) await client.subscribe("frail/#");
+    for (const value of ["before", "damaged", "after"]) {
+      const damage = (bytes: Buffer) => bytes.subarray(value === "damaged" ? 1 : 0);
+      const batch = offerKafkaBatch(kafkaBatch([kafkaRecord("frail/a", value)], { packing: "xerial", damage }));
+      mqtt.broker(leader).routing?.dataPlane.produce({ topic: "frail", partition: 0, acks: "quorum", timeoutMs: 1_000, batch }, () => {});
+    }
+    for (const client of clients) assert.deepEqual(await mqtt.payloads(client), ["before", "after"]);
+    assert.ok(mqtt.dropped("foreign_record") > 0);
+  }));
+
+test("a source without a leader keeps no subscriber out, and multiplies no will", () =>
+  MqttScenario.run(async (mqtt) => {
+    const [frail, host] = await mapFrail(mqtt);
+    const withWill = { clientId: "device", will: { topic: "frail/state", payload: Buffer.from("gone"), qos: 1 as const } };
+    const [device, former] = [await mqtt.raw(host, withWill), await mqtt.raw(host, lasting("watcher"))];
+    await former.subscribe("#", { rh: 2 });
+    await former.disconnect();
+    mqtt.broker(frail).process?.die();
+    device.close();
+
+    const watcher = await mqtt.raw(host, lasting("watcher"));
+    await watcher.publish("healthy", "works");
+    assert.deepEqual(await mqtt.payloads(watcher), ["works"]);
+    await assert.rejects(mqtt.raw(host, withWill), /connack 0x8[89]/);
+    mqtt.broker(frail).start();
+    await mqtt.scenario.sleep(5_000);
+    assert.deepEqual(await mqtt.payloads(watcher), ["gone"]);
+  }));
+
+test("the waiting messages of a replaced connection are freed, and never follow those of the next one", () =>
+  MqttScenario.run(async (mqtt) => {
+    const [frail, first, second] = await mapFrail(mqtt);
+    const [watcher, other, former] = [await mqtt.raw(second), await mqtt.raw(first), await mqtt.raw(first, { clientId: "device" })];
+    await watcher.subscribe("frail/state");
+    mqtt.broker(frail).process?.die();
+    await other.publish("frail/other", "occupies the lane", { qos: 0 });
+    await mqtt.scenario.sleep(1_000);
+    const { memory } = mqtt.broker(first).routing?.mqtt.sessions ?? assert.fail();
+    const before = memory.publishingBytes;
+    former.send(publishPacket("frail/state", "old", { qos: 1, messageId: 1 }));
+    await mqtt.scenario.until(() => memory.publishingBytes > before);
+    former.close();
+
+    const device = await mqtt.raw(second, { clientId: "device" });
+    assert.equal(memory.publishingBytes, before);
+    mqtt.broker(frail).start();
+    await device.publish("frail/state", "new");
+    assert.deepEqual(await mqtt.payloads(watcher), ["new"]);
+  }));
+
+test("a quota of one connection lets a device replace its half-open connection", () =>
+  MqttScenario.run(async (mqtt) => {
+    await mqtt.client.quire.security.setQuota({ clientId: "device", connections: 1 });
+    const former = await mqtt.raw(1, { clientId: "device" });
+    await mqtt.raw(1, { clientId: "device" });
+    assert.equal(await former.ended(), 0x8e);
+  }));
+
+test("a late copy from a cut-off broker does not replace the client's newer retained message", () =>
+  MqttScenario.run(async (mqtt) => {
+    const { scenario } = mqtt;
+    const [leader, cutOff, third] = await mapFrail(mqtt);
+    const [watcher, former] = [await mqtt.raw(leader), await mqtt.raw(cutOff, { clientId: "device" })];
+    await watcher.subscribe("frail/state");
+    await former.publish("frail/state", "first", { retain: true });
+    scenario.network.faults.isolate(`b${cutOff}`, [`b${leader}`, `b${third}`]);
+    former.send(publishPacket("frail/state", "old", { qos: 1, messageId: 9, retain: true }));
+    await scenario.sleep(3_000);
+    const device = await mqtt.raw(third, { clientId: "device" });
+    await device.publish("frail/state", "new", { retain: true });
+    await scenario.sleep(1_000);
+    scenario.network.faults.heal();
+    await scenario.sleep(8_000);
+    await device.subscribe("frail/state");
+    assert.deepEqual([await mqtt.payloads(watcher), await mqtt.payloads(device)], [["first", "new", "old"], ["new"]]);
+  }));

@@ -1,0 +1,246 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import type { ReplicaSetId } from "../../../../../src/base/ids.js";
+import type { CoordinatorLimits } from "../../../../../src/protocols/mqtt/state/sessions/ledger.js";
+import type { SeatRequest, Step } from "../../../../../src/protocols/mqtt/state/sessions/steps.js";
+import { packetIdOf } from "../../../../../src/protocols/mqtt/state/sessions/stored-session.js";
+import { Tables } from "../../../../../src/protocols/mqtt/state/sessions/tables.js";
+import { decodeTables, encodeTables } from "../../../../../src/protocols/mqtt/state/sessions/tables-snapshot.js";
+
+const SOURCE = 1 as ReplicaSetId;
+const PARCEL = { name: "n", record: "AAAA" };
+
+/** Applies each step also to a replica that restores its snapshot first, and compares the two. */
+class Replicas {
+  readonly tables = new Tables();
+  readonly #offsets = new Map<number, number>();
+  #seats = 0;
+
+  constructor(limits: Partial<CoordinatorLimits> = {}) {
+    this.tables.ledger.limits = { ...this.tables.ledger.limits, ...limits };
+  }
+
+  apply(step: Step) {
+    const { limits, time } = this.tables.ledger;
+    const restored = decodeTables(encodeTables(this.tables));
+    Object.assign(restored.ledger, { limits, time });
+    const refusal = this.tables.apply(structuredClone(step));
+    assert.equal(restored.apply(step), refusal);
+    assert.equal(encodeTables(restored).toString(), encodeTables(this.tables).toString());
+    return refusal;
+  }
+
+  session(clientId: string) {
+    return this.tables.sessions.byClientId.get(clientId);
+  }
+
+  newSeat() {
+    return { host: `${this.#seats % 2}:x`, seat: ++this.#seats };
+  }
+
+  connect(clientId: string, more: Partial<SeatRequest & { kind: "connect" }> = {}) {
+    return this.apply({ kind: "connect", clientId, user: "", cleanStart: false, expiryMs: 1_000, window: 3, ...more, ...this.newSeat() });
+  }
+
+  ask(clientId: string, request: SeatRequest) {
+    const { host = "", seat = 0 } = this.session(clientId)?.connection ?? {};
+    return this.apply({ ...request, host, seat });
+  }
+
+  /** Creates a session that is offline. */
+  subscribed(clientId: string, filter: string, grant = 1): void {
+    this.connect(clientId);
+    this.ask(clientId, { kind: "subscribe", filters: [[filter, grant, false]], cut: [] });
+    this.ask(clientId, { kind: "disconnect", sendsWill: false });
+  }
+
+  /** Returns the first offset. */
+  match(filters: readonly string[], { source = SOURCE, count = 1, gap = 0 } = {}): number {
+    const offset = (this.#offsets.get(source) ?? 0) + gap;
+    this.#offsets.set(source, offset + count);
+    this.apply({ kind: "match", source, part: 0, matches: filters.map((filter) => [filter, [offset, count]]), next: offset + count });
+    return offset;
+  }
+
+  /** Acknowledges up to `count` flights, one at a time. */
+  take(clientId: string, count = Number.POSITIVE_INFINITY) {
+    const taken = [];
+    while (taken.length < count && this.session(clientId)?.isOnline) {
+      const [flight] = this.session(clientId)?.flights?.values() ?? [];
+      if (flight === undefined) break;
+      taken.push(flight);
+      this.ask(clientId, { kind: "acknowledge", released: [], finished: [flight.serial], lost: [] });
+    }
+    return taken;
+  }
+
+  backlogOf(clientId: string): number[] {
+    this.connect(clientId);
+    return this.take(clientId).map(({ offset }) => offset);
+  }
+}
+
+const CLIENTS = ["a", "b", "c"];
+const FILTERS = ["f", "g", "$share/s/f"];
+
+function forRandomSteps(run: (steps: readonly [choice: number, clientId: string, n: number][]) => void): void {
+  const step = fc.tuple(fc.noBias(fc.nat(999)), fc.constantFrom(...CLIENTS), fc.noBias(fc.nat(209)));
+  fc.assert(fc.property(fc.array(step, { minLength: 120, maxLength: 120 }), run), {
+    seed: 54,
+    numRuns: process.env["QUIRE_THOROUGH"] ? 1_000 : 20,
+    endOnFailure: true,
+  });
+}
+
+test("a session gets each message of its subscriptions once and in the order of its source, however they overlap", () =>
+  forRandomSteps((steps) => {
+    const replicas = new Replicas();
+    const owed = new Map<string, number[]>();
+    const take = (clientId: string, count?: number) => {
+      for (const { source, offset } of replicas.take(clientId, count)) assert.equal(offset, owed.get(clientId + source)?.shift());
+    };
+    for (const [choice, clientId, n] of steps) {
+      const kind = choice % 8;
+      if (kind === 0) replicas.connect(clientId, { window: 1 + (n % 4) });
+      else if (kind === 1) replicas.ask(clientId, { kind: "disconnect", sendsWill: false });
+      else if (kind === 2) replicas.ask(clientId, { kind: "subscribe", filters: [[n % 2 ? "f" : "g", 1, false]], cut: [] });
+      else if (kind <= 4) take(clientId, n % 5);
+      else {
+        const [filters = [], source] = [[["f"], ["g"], ["f", "g"]][n % 3], (1 + (n % 2)) as ReplicaSetId];
+        const offset = replicas.match(filters, { source, count: 2, gap: n % 5 === 0 ? 3 : 0 });
+        const readers = CLIENTS.filter((each) => filters.some((filter) => replicas.session(each)?.subscriptionOf(filter)));
+        for (const each of readers) owed.set(each + source, [...(owed.get(each + source) ?? []), offset, offset + 1]);
+      }
+    }
+    for (const clientId of CLIENTS) {
+      replicas.connect(clientId);
+      take(clientId);
+    }
+    assert.deepEqual([[...owed.values()].flat(), replicas.tables.ledger.dropped], [[], {}]);
+  }));
+
+test("after any steps at the limits, a restored replica agrees, and the end of all sessions frees everything", () =>
+  forRandomSteps((steps) => {
+    const replicas = new Replicas({ backlogRuns: 5, flights: 6, receivedIds: 3, outboxBytes: 900, sessionBytes: 2_500 });
+    const { groups, outbox, ledger, backlogs } = replicas.tables;
+    const group = "$share/s/f";
+    for (const [at, [choice, clientId, n]] of steps.entries()) {
+      const [filter, isOdd, member] = [FILTERS[n % 3] as string, n % 2 === 1, groups.byFilter.get(group)?.members.get(clientId)];
+      const [seat, loans] = [member?.seat ?? replicas.newSeat(), [...(member?.loans.values() ?? [])].slice(0, n % 3)];
+      const connect = () =>
+        replicas.connect(clientId, { cleanStart: n % 7 === 0, expiryMs: (n % 5) * 20, will: isOdd ? { ...PARCEL, delayMs: n % 3 } : undefined });
+      const match = () => replicas.match(FILTERS.slice(n % 3), { source: (1 + (n % 2)) as ReplicaSetId, count: 3, gap: n % 5 });
+      const subscribe = () => replicas.ask(clientId, { kind: "subscribe", filters: [[filter, n % 2, n % 5 === 0]], cut: [[SOURCE, 0]] });
+      const scan = replicas.session(clientId)?.scans?.get(filter)?.serial ?? 0;
+      const actions = [
+        ...[connect, connect, match, match, match, subscribe, subscribe, () => replicas.take(clientId, n % 4)],
+        () => replicas.ask(clientId, { kind: "disconnect", sendsWill: isOdd }),
+        () => replicas.ask(clientId, { kind: "unsubscribe", filters: [filter] }),
+        () =>
+          replicas.ask(clientId, {
+            kind: "page",
+            filter,
+            scan,
+            source: SOURCE,
+            found: [["r", 0]],
+            rest: { cut: isOdd ? [[SOURCE, 0]] : [], after: "r", mappingsVersion: 0 },
+          }),
+        () => replicas.ask(clientId, isOdd ? { kind: "receive", packetId: 1 + (n % 3), parcel: PARCEL } : { kind: "release", packetId: 1 + (n % 3) }),
+        () => replicas.ask(clientId, { kind: "adopt", filter: group, loans }),
+        () => replicas.apply({ kind: "join", filter: group, clientId, session: n % 2, epoch: at, isStored: isOdd, window: 2, cut: [], ...replicas.newSeat() }),
+        () => replicas.apply({ kind: isOdd ? "claim" : "settle", loans: loans.map(({ serial }) => serial), ...seat }),
+        () => replicas.apply(n % 5 === 0 ? { kind: "abandon", host: `${n % 2}:x` } : { kind: "leave", stays: isOdd, ...seat }),
+        () => replicas.apply(isOdd ? { kind: "expire", clientIds: CLIENTS } : { kind: "trim", source: SOURCE, before: n % 7 === 0 ? undefined : at >>> 2 }),
+        () => replicas.apply({ kind: "shipped", parcels: [...outbox.parcels.keys()].slice(0, 2), ...(isOdd && { failure: "refused" }) }),
+      ];
+      replicas.tables.apply({ kind: "time", earliestMs: at, latestMs: at });
+      actions[choice % actions.length]?.();
+    }
+    for (const host of ["0:x", "1:x"]) replicas.apply({ kind: "abandon", host });
+    for (const clientId of CLIENTS) replicas.apply({ kind: "delete", clientId });
+    for (const { clientId, session, epoch } of groups.byFilter.get(group)?.members.values() ?? [])
+      replicas.apply({ kind: "expel", filter: group, clientId, session, epoch });
+    replicas.apply({ kind: "shipped", parcels: [...outbox.parcels.keys()] });
+    const { serial: _serial, ...counts } = ledger.counts;
+    assert.deepEqual(new Set([...Object.values(counts), backlogs.lists.size, backlogs.tracks.size, groups.byFilter.size]), new Set([0]));
+  }));
+
+test("at the limit of the backlogs, only the longest loses its oldest messages, and each is counted", () => {
+  const replicas = new Replicas({ backlogRuns: 10 });
+  replicas.subscribed("device", "f");
+  replicas.subscribed("hoarder", "g");
+  const short = [replicas.match(["f"]), replicas.match(["f"], { gap: 1 })];
+  const long = Array.from({ length: 9 }, () => replicas.match(["g"], { gap: 1 }));
+  assert.deepEqual([replicas.backlogOf("device"), replicas.backlogOf("hoarder")], [short, long.slice(2)]);
+  assert.deepEqual([replicas.session("hoarder")?.lost, replicas.tables.ledger.dropped], [2, { backlog_limit: 2 }]);
+});
+
+test("retention counts for each session only the messages that it has not taken, and none for QoS 0 while offline", () => {
+  const replicas = new Replicas();
+  replicas.subscribed("early", "f");
+  replicas.subscribed("zero", "f", 0);
+  replicas.match(["f"], { count: 4 });
+  replicas.subscribed("late", "f");
+  replicas.match(["f"], { count: 3, gap: 1 });
+  replicas.apply({ kind: "trim", source: SOURCE, before: 6 });
+  const outcomes = ["early", "late", "zero"].map((clientId) => [replicas.session(clientId)?.lost, ...replicas.backlogOf(clientId)]);
+  assert.deepEqual(outcomes, [[5, 6, 7], [1, 6, 7], [0]]);
+});
+
+test("the parts of a match take effect together, and those of a failed leader never", () => {
+  const replicas = new Replicas();
+  replicas.subscribed("a", "f");
+  const first: Step = { kind: "match", source: SOURCE, part: 0, matches: [["f", [0, 1]]] };
+  replicas.apply(first);
+  assert.deepEqual(replicas.backlogOf("a"), []);
+  replicas.apply(first);
+  replicas.apply({ kind: "match", source: SOURCE, part: 1, matches: [], next: 1 });
+  assert.deepEqual(replicas.backlogOf("a"), [0]);
+});
+
+test("packet ids wrap around those in use, and a repeated acknowledgement does not end the next use of its id", () => {
+  const replicas = new Replicas();
+  replicas.subscribed("a", "f");
+  replicas.connect("a");
+  replicas.match(["f"], { count: 2 });
+  const second: SeatRequest = { kind: "acknowledge", released: [], finished: [2], lost: [] };
+  replicas.ask("a", second);
+  Object.assign(replicas.session("a") ?? {}, { lastFlight: 0x7ffe });
+  replicas.match(["f"], { count: 2 });
+  replicas.ask("a", second);
+  assert.deepEqual(
+    replicas.take("a").map(({ serial }) => packetIdOf(serial)),
+    [1, 0x7fff, 2],
+  );
+});
+
+test("no message overtakes one that a full outbox has refused", () => {
+  const replicas = new Replicas({ outboxBytes: 1 });
+  const receive = (packetId: number) => replicas.ask("a", { kind: "receive", packetId, parcel: PARCEL });
+  replicas.connect("a");
+  assert.deepEqual([receive(1), receive(1), receive(2)], [undefined, undefined, "full"]);
+  replicas.apply({ kind: "shipped", parcels: [...replicas.tables.outbox.parcels.keys()] });
+  assert.equal(receive(3), "full");
+  replicas.connect("a");
+  assert.equal(receive(2), undefined);
+});
+
+test("a full coordinator refuses only new lasting sessions", () => {
+  const replicas = new Replicas({ sessionBytes: 200 });
+  replicas.subscribed("a", "f");
+  assert.deepEqual([replicas.connect("b"), replicas.connect("a"), replicas.connect("c", { expiryMs: 0 })], ["full", undefined, undefined]);
+});
+
+test("each level of a filter with wildcards counts towards the size of a coordinator", () => {
+  const replicas = new Replicas({ sessionBytes: 3_000 });
+  replicas.subscribed("a", `${"/".repeat(63)}+`);
+  assert.equal(replicas.connect("b"), "full");
+});
+
+test("a client that hoards packet ids leaves others their share", () => {
+  const replicas = new Replicas({ receivedIds: 3, receivedIdsWhenShort: 2 });
+  const accepted = (clientId: string) => [1, 2, 3, 4].filter((packetId) => !replicas.ask(clientId, { kind: "receive", packetId, parcel: PARCEL })).length;
+  for (const clientId of CLIENTS) replicas.connect(clientId);
+  assert.deepEqual(CLIENTS.map(accepted), [3, 2, 2]);
+});

@@ -1,0 +1,115 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { Language, msOf } from "../../../../../src/protocols/rocketmq/listener/messages.js";
+import { assertBetween } from "../../../../simulation/scenarios/scenario.js";
+import { onStage, textsOf } from "./consumer-stage.js";
+
+const PUSHED = { autoRenew: true } as const;
+
+it("heartbeats keep the messages of a push consumer that has lost its stream", () =>
+  onStage(async ({ topic, consumer }) => {
+    await topic.send(1);
+    const slow = consumer();
+    const [message] = await slow.receive(PUSHED);
+    assert.equal(await consumer(1, { group: "Restored" }).forward(message), "OK");
+    for (let beats = 0; beats < 4; beats++) {
+      await slow.client.ok("Heartbeat", { group: { name: "Billing" } });
+      assert.deepEqual(await consumer(2).receive({ waitMs: 10_000 }), []);
+    }
+  }));
+
+it("a lost answer is not renewed after a repetition that has missed the leader", () =>
+  onStage(async ({ scenario, topic, consumer }) => {
+    await topic.send(1);
+    const other = scenario.brokers.find((broker) => broker !== scenario.leader) ?? assert.fail();
+    const pushed = consumer(other.nodeId);
+    await pushed.connect();
+    await pushed.receive({ ...PUSHED, attemptId: "x" });
+    scenario.network.faults.isolate(other.machine.name, ["b1", "b2", "b3"]);
+    await scenario.sleep(3_000);
+    assert.deepEqual(await pushed.receive({ ...PUSHED, attemptId: "x" }), []);
+    scenario.network.faults.heal();
+    assert.deepEqual(textsOf(await pushed.receive({ ...PUSHED, waitMs: 40_000 })), ["1#2"]);
+  }));
+
+describe("a push consumer", () => {
+  it("keeps its messages while its stream to another broker lives, and loses them soon after its end", () =>
+    onStage(async ({ topic, queue, consumer }) => {
+      await topic.send(1);
+      const stream = await consumer(2, { clientId: "slow" }).connect();
+      const slow = consumer(1, { clientId: "slow" });
+      await slow.receive(PUSHED);
+      assert.deepEqual(await consumer(3).receive({ waitMs: 50_000 }), []);
+      assert.equal((await queue.jobs("running"))[0]?.worker, "slow");
+      stream.close();
+      slow.client.close();
+      assert.deepEqual(textsOf(await consumer(3).receive({ waitMs: 7_000 })), ["1#2"]);
+    }));
+
+  it("gets a message again whose connection has closed, although its stream lives", () =>
+    onStage(async ({ scenario, topic, consumer }) => {
+      await topic.send(1);
+      const [before, after] = [consumer(1, { clientId: "moved" }), consumer(2, { clientId: "moved" })];
+      await after.connect();
+      await before.receive(PUSHED);
+      before.client.close();
+      const startMs = scenario.nowMs;
+      assert.deepEqual(textsOf(await after.receive({ ...PUSHED, waitMs: 60_000 })), ["1#2"]);
+      assertBetween(scenario.nowMs - startMs, 29_000, 31_000);
+    }));
+
+  it("gets the messages of a lost answer by repeating its attempt, also after a failover", () =>
+    onStage(async ({ scenario, topic, queue, consumer }) => {
+      await queue.create({ order: "key" });
+      await topic.sendAll([1, 2], { key: () => "k" });
+      const receive = (nodeId: number, clientId: string, attemptId: string) => consumer(nodeId, { clientId }).receive({ ...PUSHED, attemptId, waitMs: 500 });
+      assert.deepEqual(textsOf(await receive(1, "a", "x")), ["1#1"]);
+      assert.deepEqual([await receive(1, "b", "x"), await receive(1, "a", "y")], [[], []]);
+      await scenario.failOver();
+      await scenario.sleep(3_000);
+      const again = await receive(2, "a", "x");
+      assert.deepEqual(textsOf(again), ["1#1"]);
+      assert.deepEqual([await consumer().forward(again[0]), await consumer().forward(again[0])], ["OK", "OK"]);
+      assert.deepEqual(textsOf(await consumer().receive({ waitMs: 5_000 })), ["2#1"]);
+      assert.deepEqual(textsOf(await consumer(1, { topic: `${topic.name}%Billing%dead` }).receive()), ["1#1"]);
+    }));
+
+  it("keeps its messages when a call that it has given up arrives after the repetition", () =>
+    onStage(async ({ topic, consumer }) => {
+      await topic.send(1);
+      const receiveSentAt = async (time: string) => {
+        const pushed = consumer(1, { clientId: "a" });
+        pushed.client.metadata.set("x-mq-date-time", `20270131T${time}Z`);
+        return textsOf(await pushed.receive({ ...PUSHED, attemptId: "x", waitMs: 2_000 }));
+      };
+      assert.deepEqual([await receiveSentAt("120030"), await receiveSentAt("120000"), await receiveSentAt("120100")], [["1#1"], [], ["1#1"]]);
+    }));
+
+  it("retries after the group's back-off at least, until the attempts are used up", () =>
+    onStage(async ({ scenario, topic, queue, consumer }) => {
+      await queue.create({ retries: { attempts: 2, delayMsMin: 2_000 } });
+      await topic.sendAll([1, 2]);
+      const failing = consumer();
+      const [first, second] = await failing.receive(PUSHED);
+      const startMs = scenario.nowMs;
+      assert.deepEqual([await failing.change(first, 2), await failing.change(first, 2), await failing.change(second, 2)], ["OK", "OK", "OK"]);
+      assert.equal(await failing.ack(second), "OK");
+      assert.equal((await queue.describe()).retrying, 1);
+      const again = await failing.receive({ ...PUSHED, waitMs: 5_000 });
+      assert.deepEqual(textsOf(again), ["1#2"]);
+      assertBetween(scenario.nowMs - startMs, 2_000, 2_500);
+      assert.equal(await failing.change(again[0], 4), "OK");
+      await scenario.until(async () => (await queue.describe()).dead === 1);
+    }));
+
+  it("learns the order and the retries of its group, in the form that its language reads", () =>
+    onStage(async ({ queue, consumer }) => {
+      const { settings: unknown } = await consumer().connect();
+      assert.deepEqual([unknown.subscription.fifo, unknown.backoffPolicy?.maxAttempts], [false, 17]);
+      await queue.create({ order: "key", retries: { attempts: 4, delayMsMax: 5_000 } });
+      const { subscription, backoffPolicy } = (await consumer(2).connect()).settings;
+      assert.ok(subscription.fifo && backoffPolicy?.strategy === "customizedBackoff");
+      assert.deepEqual(backoffPolicy.customizedBackoff.next.map(msOf), [1_000, 2_000, 4_000, 5_000]);
+      assert.equal((await consumer(3).connect({ language: Language.NODE_JS })).settings.backoffPolicy?.strategy, "exponentialBackoff");
+    }));
+});

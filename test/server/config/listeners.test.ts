@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { PROTOCOL_NAME } from "../../../src/base/cluster/listener-addresses.js";
+import { listeners } from "../../../src/server/config/listeners.js";
+import { settingNames } from "../../../src/server/config/settings.js";
+
+test("a new row is enough for the settings, their checks, the doctor, and the commands dev, init and cluster status", async () => {
+  const claims = fileURLToPath(new URL("invented-listener/claims-program.js", import.meta.url));
+  const { stdout } = await promisify(execFile)(process.execPath, ["--test-reporter=tap", claims], { env: {} }).catch((failed) =>
+    assert.fail(failed.stdout + failed.stderr),
+  );
+  assert.match(stdout, /^# pass [1-9]/m);
+});
+
+test("the rule by which the Helm chart finds listeners gives the rows of the table, and each name can be a port's", () => {
+  const found = settingNames.flatMap((setting) => /^(?!http\.)(\w+)\.listen$/.exec(setting)?.[1] ?? []);
+  assert.deepEqual(
+    found,
+    listeners.map(({ name }) => name),
+  );
+  for (const name of found) assert.ok(PROTOCOL_NAME.test(name) && !["clients", "brokers", "console"].includes(name), name);
+});

@@ -1,0 +1,11 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { awaitView } from "../../../src/server/routing/await-view.js";
+import { FakeClock } from "../../support/fake-clock.js";
+import { FakeView } from "../../support/fake-view.js";
+
+test("a request whose caller has given up does not wait for the cluster view", async () => {
+  const clock = new FakeClock();
+  await awaitView({ view: new FakeView(1), clock }, 10_000, AbortSignal.abort(), () => false);
+  assert.equal(clock.timers, 0);
+});

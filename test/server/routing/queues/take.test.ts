@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { Calls } from "../../../../src/client/connection/calls.js";
+import { startTestCluster } from "../../../../src/testing/start-test-cluster.js";
+import { queueService } from "../../../../src/wire/services.js";
+
+async function clusterWithCalls(t: TestContext) {
+  const cluster = await startTestCluster({ seed: 1 });
+  t.after(() => cluster.stop());
+  const call = t.mock.method(Calls.prototype, "call");
+  const topic = (await cluster.connect()).topic<number>("jobs");
+  await topic.create({ partitions: 1 });
+  // The client has no method for Take.
+  const calls = call.mock.calls.at(-1)?.this as Calls;
+  return { cluster, topic, calls };
+}
+
+test("a Take without a wait lets the partition borrow a share of the limits", async (t) => {
+  const { cluster, topic, calls } = await clusterWithCalls(t);
+  await topic.queue("group").create({ limits: { concurrency: 10 } });
+  await cluster.clock.advance("1 second");
+
+  for (let count = 0; count < 5; count++) {
+    await topic.send(count);
+    const { jobs } = await calls.call(queueService.Take, { topic: "jobs", group: "group" }, {});
+    assert.equal(jobs.length, 1);
+  }
+});
+
+test("a result for a job that another worker has got names the lease as a cause", async (t) => {
+  const { topic, calls } = await clusterWithCalls(t);
+  await topic.send(1);
+  const request = { topic: "jobs", group: "group", maxWaitMs: 5_000 };
+  const [first] = (await calls.call(queueService.Take, { ...request, leaseMs: 500 }, {})).jobs;
+  const [second] = (await calls.call(queueService.Take, request, {})).jobs;
+  assert.equal(second?.attempt, 2);
+
+  const settled = calls.call(queueService.Settle, { results: [{ token: first?.token }] }, {});
+
+  await assert.rejects(settled, { reason: "LEASE_LOST", message: /another worker.*longer lease_ms/ });
+});
+
+test("a result for a deleted group does not refuse the other results of its request", async (t) => {
+  const { topic, calls } = await clusterWithCalls(t);
+  await topic.send(1);
+  const takeOne = async (group: string) => ({ token: (await calls.call(queueService.Take, { topic: "jobs", group, maxWaitMs: 5_000 }, {})).jobs[0]?.token });
+  const [deleted, kept] = [await takeOne("deleted"), await takeOne("kept")];
+  await topic.queue("deleted").delete();
+
+  const { verdicts } = await calls.call(queueService.Settle, { results: [deleted, kept] }, {});
+
+  assert.match(verdicts[0]?.error?.message ?? "", /was deleted/);
+  assert.equal(verdicts[1]?.error, null);
+  assert.equal((await topic.queue("kept").describe()).totals.done, 1);
+  await assert.rejects(calls.call(queueService.Settle, { results: [deleted] }, {}), { reason: "GROUP_NOT_FOUND" });
+});

@@ -1,0 +1,41 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type Authors, joinAuthors } from "../../../src/base/access/authors.js";
+import { AUTHORS_LEVEL } from "../../../src/base/feature-level.js";
+import type { AuditEvent } from "../../../src/server/security/audit.js";
+import { AuthorRights } from "../../../src/server/security/author-rights.js";
+import { FakeAccess } from "../../support/fake-access.js";
+import { FakeClock } from "../../support/fake-clock.js";
+import { MemoryMetrics } from "../../support/memory-metrics.js";
+
+const WRITE = { operation: "write", resource: "topic", name: "orders" } as const;
+const ADA = { principal: "oidc:ada", credential: "jwt", roles: ["oidc:shop"], address: "" } as const;
+
+function scene(featureLevel = AUTHORS_LEVEL) {
+  const access = new FakeAccess();
+  const audited: AuditEvent[] = [];
+  const audit = (event: AuditEvent): void => void audited.push(event);
+  return {
+    access,
+    audited,
+    rights: new AuthorRights({ view: { access, featureLevel }, administrators: [], audit, metrics: new MemoryMetrics(), clock: new FakeClock() }),
+  };
+}
+
+test("no author is recorded while a broker of an earlier release may be in the cluster", () => {
+  assert.equal(scene(AUTHORS_LEVEL - 1).rights.authorsFor(ADA), undefined);
+});
+
+test("an author keeps the roles of its JWT, and a repeated refusal is audited once", () => {
+  const { access, audited, rights } = scene();
+  const refusal = () => rights.refusal({ kind: "schedule", title: "schedule s", authors: rights.authorsFor(ADA) }, [WRITE])?.reason;
+  assert.deepEqual([refusal(), refusal(), audited.length], ["PERMISSION_DENIED", "PERMISSION_DENIED", 1]);
+  access.apply({ kind: "change-rules", add: [{ ...WRITE, principal: "role:oidc:shop", deny: false }], remove: [] });
+  assert.equal(refusal(), undefined);
+});
+
+test("a route keeps its four newest authors, each with its newest roles", () => {
+  const authors = [..."bcde"].reduce<Authors>((known, user) => joinAuthors(known, [{ user }]), [{ user: "a" }]);
+  assert.equal(joinAuthors(authors, [{ user: "c" }]), authors);
+  assert.deepEqual(joinAuthors(authors, [{ user: "c", roles: ["r"] }]), [{ user: "c", roles: ["r"] }, { user: "e" }, { user: "d" }, { user: "b" }]);
+});

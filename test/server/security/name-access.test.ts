@@ -1,0 +1,120 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rulesField } from "../../../src/api/security/access-fields.js";
+import type { AccessRule } from "../../../src/base/access/access.js";
+import { authorOf } from "../../../src/base/access/authors.js";
+import { checkRuleNamesAtLevel } from "../../../src/base/access/rule-names.js";
+import { type Caller, ownCall } from "../../../src/base/call-context.js";
+import { covers, overlap } from "../../../src/protocols/mqtt/model/names.js";
+import { mayPublishAs, NameAccess } from "../../../src/server/security/name-access.js";
+import { allowsName, deniesPartOf, placeholdersOf } from "../../../src/server/security/name-rules.js";
+import { NO_QUOTA } from "../../../src/server/security/quotas/call-quota.js";
+import { guardsFixture } from "../listener/guards-fixture.js";
+
+const TOPICS = { topicOf: () => "mqtt", sourcesOf: () => [{ topic: "mqtt" }] };
+
+const ADA: Caller = { principal: "ada", credential: "password", address: "" };
+const DEVICE: Caller = { principal: "device:sensors:ada", credential: "certificate", roles: ["device:sensors"], address: "" };
+const DENIED = { reason: "PERMISSION_DENIED" };
+
+const allow = (name: string, more: Partial<AccessRule> = {}): AccessRule => ({
+  principal: "user:*",
+  deny: false,
+  operation: "all",
+  resource: "mqtt",
+  name,
+  ...more,
+});
+const deny = (name: string, more: Partial<AccessRule> = {}): AccessRule => allow(name, { deny: true, ...more });
+
+function scene(...rules: AccessRule[]) {
+  const { fixture, guards, counts } = guardsFixture();
+  const add = (...add: AccessRule[]) => fixture.view.access.apply({ kind: "change-rules", add, remove: [] });
+  add(...rules);
+  const namesOf = (clientId = "c1", caller = ADA): NameAccess => {
+    const context = { ...ownCall(() => Number.POSITIVE_INFINITY), caller };
+    return new NameAccess({ ...context, ...guards.authorizer.accessOf(context, "test"), ...NO_QUOTA, auditChange() {} }, clientId, TOPICS);
+  };
+  return { fixture, counts, add, namesOf };
+}
+
+const publishable = (access: NameAccess, ...names: string[]): string[] => names.filter((name) => access.mayPublish(name));
+
+test("rules match like filters, for all pairs of up to three levels", () => {
+  const longer = (stems: string[]): string[] =>
+    stems.flatMap((stem) => (stem.endsWith("#") ? [] : ["a", "b", "", "+", "#"].map((level) => `${stem}/${level}`)));
+  const first = ["a", "$b", "+", "#"];
+  const filters = [...first, ...longer(first), ...longer(longer(first))];
+  const values = placeholdersOf("ada", "c1");
+  for (const rule of filters) {
+    const [allowing, denying] = [[[allow(rule)]], [[deny(rule)]]];
+    for (const filter of filters) {
+      assert.equal(allowsName(allowing, "read", filter, values), covers(rule, filter), `${rule} covers ${filter}`);
+      if (!filter.startsWith("$")) assert.equal(deniesPartOf(denying, filter, values), overlap(rule, filter), `${rule} overlaps ${filter}`);
+    }
+  }
+});
+
+test("placeholders stand for the user and the client id, and decisions follow the rules", () => {
+  const { namesOf, add } = scene(allow("up/%u/#", { operation: "write" }), allow("down/%c", { operation: "read" }));
+  const access = namesOf();
+  assert.deepEqual(publishable(access, "up/ada", "up/ada/t", "up/eve/t", "up/%u/t", "down/c1"), ["up/ada", "up/ada/t"]);
+  assert.deepEqual([access.mayReceive("down/c1"), access.mayReceive("down/c2"), access.mayReceive("up/ada")], [true, false, false]);
+  add(deny("#", { principal: "user:ada" }));
+  assert.deepEqual([access.mayReceive("down/c1"), access.mayPublish("up/ada")], [false, false]);
+});
+
+test("a client id that is no plain level gains nothing, and escapes no denial", async () => {
+  const { namesOf } = scene(allow("%c/#"), allow("open/#"), deny("open/%c/key"), allow("$x/#"), deny("+/key"));
+  for (const id of ["#", "+", "a/b", "$SYS"]) await assert.rejects(async () => namesOf(id).require("read", id), DENIED);
+  assert.deepEqual(publishable(namesOf("a/b"), "open/a/b/key", "open", "$x/key", "$x/y"), ["open", "$x/y"]);
+});
+
+test("a device has its own name in the rules of its role, and never the names of a user who is called the same", () => {
+  const { namesOf } = scene(allow("home/%u"), allow("up/%u/#", { principal: "role:device:sensors" }), deny("up/%u/key"));
+  assert.deepEqual(publishable(namesOf("c1", DEVICE), "up/ada/t", "up/ada/key", "home/ada", "home/device:sensors:ada"), [
+    "up/ada/t",
+    "home/device:sensors:ada",
+  ]);
+});
+
+test("a subscription may overlap a denial unless it is shared, and a shared one needs its group", async () => {
+  const access = scene(allow("a/#"), deny("a/key/#"), allow("billing", { resource: "group" })).namesOf();
+  for (const filter of ["a/#", "$share/billing/a/b/#"]) assert.equal(access.require("read", filter), undefined);
+  for (const filter of ["#", "a/key/+", "$share/billing/a/#"]) await assert.rejects(async () => access.require("read", filter), /may not subscribe/);
+  await assert.rejects(async () => access.require("read", "$share/other/a/b"), /may not read group "other"/);
+});
+
+test("a rule that arrives during the check counts, and a flood of denials reaches controller and audit log only a few times", async () => {
+  const { namesOf, add, counts, fixture } = scene();
+  const access = namesOf();
+  const pending = access.require("write", "new");
+  add(allow("new"));
+  await pending;
+  for (let count = 0; count < 200; count++) await assert.rejects(async () => access.require("write", "other"), DENIED);
+  assert.deepEqual([counts.catchUps, fixture.audited.length], [19, 18]);
+});
+
+test("the will of a deleted user or a locked-out device is not sent", () => {
+  const { fixture, add } = scene(allow("gone/%c"));
+  const { view } = fixture;
+  const callers = [ADA, DEVICE, { ...ADA, principal: "root" }, { principal: undefined, address: "" }];
+  const outcomes = (name: string) =>
+    callers.map((caller) => mayPublishAs({ view, administrators: ["root"] }, authorOf(caller), { clientId: "c1", name }, TOPICS));
+  view.access.apply({ kind: "set-user", user: "ada" });
+  assert.deepEqual(outcomes("gone/c1"), [true, true, true, true]);
+  assert.deepEqual(outcomes("gone/c2"), [false, false, true, true]);
+  view.access.apply({ kind: "delete-user", user: "ada" });
+  add(deny("", { principal: `user:${DEVICE.principal}`, resource: "cluster" }));
+  assert.deepEqual(outcomes("gone/c1"), [false, false, true, true]);
+});
+
+test("rules that would not mean what they say are refused, and the others need feature level 9", () => {
+  const names = ["", "*", "a/#/b", "a-%u", "%u%c", "$share/g/a", "a\nb", "a".repeat(513)].map((name) => allow(name));
+  const principals = ["user:device:s1", "role:device:sensors:s1"].map((principal) => allow("a", { principal }));
+  for (const rule of [...names, ...principals, allow("a", { operation: "alter" })]) assert.throws(() => rulesField([rule], "add"), { reason: "INVALID_FIELD" });
+  for (const rule of [allow("a/%u/+/%c/#"), allow("a", { resource: "topic", principal: "user:device:sensors:AA:01" })]) {
+    checkRuleNamesAtLevel(rulesField([rule], "add"), 9);
+    assert.throws(() => checkRuleNamesAtLevel([rule], 8), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+  }
+});

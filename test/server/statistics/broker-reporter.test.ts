@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { nodeId, replicaId, replicaSetId } from "../../../src/base/ids.js";
+import { systemClock } from "../../../src/base/system-ports.js";
+import { BrokerReporter, type BrokerReporterOptions } from "../../../src/server/statistics/broker-reporter.js";
+import { FollowerDelays } from "../../../src/server/statistics/follower-delays.js";
+import { Placements } from "../../../src/server/statistics/placements.js";
+import { RecentDurations } from "../../../src/server/statistics/recent-durations.js";
+import { ResourceMeter } from "../../../src/server/statistics/resource-meter.js";
+import { combine } from "../../../src/server/statistics/snapshot.js";
+import { TrafficSum } from "../../../src/server/statistics/traffic.js";
+import { FakeClock } from "../../support/fake-clock.js";
+import { FakeView } from "../../support/fake-view.js";
+import { finish } from "./history/snapshot-of.js";
+
+test("a report that has waited a minute for the disk is replaced within seconds", async () => {
+  const clock = new FakeClock();
+  const state = { lookMs: 60_000, isFull: false };
+  const disk = { measured: { sizeBytes: 1_000, freeBytes: 400 }, look: async () => clock.advance(state.lookMs) };
+  const reporter = new BrokerReporter({
+    view: new FakeView(1),
+    replicas: { all: () => [] },
+    rates: { update: () => undefined },
+    lags: { measure: async () => ({ groups: [], reported: [], partitions: [] }) },
+    queues: { measure: async () => [] },
+    followerDelays: new FollowerDelays(clock),
+    resources: new ResourceMeter({ usage: undefined, syncs: new RecentDurations(), disk, reserveBytes: 100, clock }),
+    streams: () => 0,
+    refusesRecords: () => state.isFull,
+    security: () => ({}),
+    clock,
+  } as unknown as BrokerReporterOptions);
+  assert.equal((await reporter.report()).refusesRecords, false);
+  Object.assign(state, { lookMs: 0, isFull: true });
+  clock.advance(10_000);
+  assert.equal((await reporter.report()).refusesRecords, true);
+});
+
+test("a partition counts once as under-replicated if one replica is down and another lacks records", async () => {
+  const view = new FakeView(1);
+  const on = (partition: number, nodeIds: readonly number[]) => ({
+    partition,
+    replicaSetId: replicaSetId(1 + partition),
+    replicas: nodeIds.map((id) => ({ replicaId: replicaId(id), nodeId: nodeId(id) })),
+  });
+  const assignments = [on(0, [1, 2, 3]), on(1, [1, 2]), on(2, [1, 2]), on(3, [1, 2])];
+  view.addTopic("orders", assignments.length, { assignments });
+  view.setAlive(3, false);
+  const reporter = new BrokerReporter({
+    view,
+    replicas: { all: () => assignments.map(({ replicaSetId }) => ({ replicaSetId, serving: true, log: { bytes: 0 } })) },
+    rates: { update: () => undefined, of: () => new TrafficSum() },
+    lags: { measure: async () => ({ groups: [], reported: [], partitions: [] }) },
+    queues: { measure: async () => [] },
+    incomplete: { of: (_: unknown, { partition }: { partition: number }) => (partition < 2 ? [2] : []) },
+    followerDelays: new FollowerDelays(systemClock),
+    resources: { report: async () => ({}) },
+    streams: () => 0,
+    refusesRecords: () => false,
+    security: () => ({}),
+    clock: systemClock,
+  } as unknown as BrokerReporterOptions);
+  const report = await reporter.report();
+  const brokers = view
+    .brokers()
+    .map((info) => ({ info, isAlive: view.isAlive(info.nodeId), report: info.nodeId === view.self ? report : undefined, silentSinceMs: undefined }));
+  const placements = finish(new Placements(view).all());
+  const { topics } = finish(combine({ measuredMs: 0, self: view.self, controller: view.self, brokers, placements, groups: [], queues: [] }));
+  assert.equal(topics.get("orders")?.underReplicated, 2);
+});

@@ -1,0 +1,61 @@
+/** The data folder of a cluster of one broker, which runs in this process. Each test gets a copy of it. */
+import fs from "node:fs";
+import os from "node:os";
+import { join } from "node:path";
+import { connect, type Quire } from "../../../src/client/index.js";
+import { startBroker } from "../../../src/node/broker.js";
+import { resolve } from "../../../src/server/config/resolve.js";
+import type { Config } from "../../../src/server/config/settings.js";
+import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
+import { WAIT_MS_MAX } from "../../support/until.js";
+
+export const parent = fs.realpathSync(fs.mkdtempSync(join(os.tmpdir(), "quire-test-")));
+process.once("exit", () => fs.rmSync(parent, { recursive: true, force: true }));
+const [port, peerPort] = await freePorts(2);
+
+export function configOf(folder: string, flags: Readonly<Record<string, unknown>> = {}): Config {
+  const addresses = { listen: `127.0.0.1:${port}`, "peer-listen": `127.0.0.1:${peerPort}`, "http-listen": "off" };
+  return resolve({ flags: { "data-folder": folder, "disk-reserve-bytes": 0, ...addresses, ...flags } }).config;
+}
+
+export async function withBroker<T>(folder: string, use: (quire: Quire) => Promise<T>, flags: Readonly<Record<string, unknown>> = {}): Promise<T> {
+  const broker = await startBroker(configOf(folder, flags));
+  try {
+    const quire = await connect({ brokers: [broker.address], connectTimeoutMs: WAIT_MS_MAX });
+    return await use(quire).finally(() => quire.close());
+  } finally {
+    await broker.stop();
+  }
+}
+
+export const segmentOf = (folder: string, log: string): string => join(folder, "logs", log, "00000000000000000001.log");
+/** The folders of the logs of the metadata, of the topic `orders`, and of the topic `late`. */
+export const LOGS = { metadata: "0-1", orders: "1-2", late: "2-3" } as const;
+
+const original = join(parent, "original");
+await withBroker(original, async (quire) => {
+  await quire.topic("orders").create({ partitions: 1 });
+});
+/** The size of the metadata's log before any producer, group or the topic `late` existed. */
+export const earlyMetadataBytes = fs.statSync(segmentOf(original, LOGS.metadata)).size;
+await withBroker(original, async (quire) => {
+  await quire.topic("late").create({ partitions: 1 });
+  for (const value of ["first", "second", "third"]) await Promise.all(["orders", "late"].map((topic) => quire.topic(topic).send(value)));
+  for await (const { value } of quire.topic("orders").consumeEach("billing", { from: "earliest" })) if (value === "third") break;
+});
+
+let copies = 0;
+
+export function copyOfFolder(from = original): string {
+  copies += 1;
+  const folder = join(parent, `copy-${copies}`);
+  fs.cpSync(from, folder, { recursive: true });
+  return folder;
+}
+
+/** Changes one byte of the first place at which a file has this text. */
+export function damage(path: string, text: string): void {
+  const bytes = fs.readFileSync(path);
+  bytes.write("#", bytes.indexOf(text));
+  fs.writeFileSync(path, bytes);
+}
