@@ -1,5 +1,5 @@
 /** The parser for the files of `quire apply`. */
-import { parseClusterFile } from "../../src/cli/cluster-file/cluster-file.js";
+import { parseClusterFile } from "../../src/tools/cluster-file/cluster-file.js";
 import type { Target } from "./target.js";
 
 const FILES = [

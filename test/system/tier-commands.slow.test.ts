@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { newRemovals } from "../../src/cli/explain/new-removals.js";
+import { newRemovals } from "../../src/tools/cluster-file/risks/new-removals.js";
 import { ReusedQuire } from "../support/reused-quire.js";
 import { startTransactionBroker } from "../support/transaction-broker.js";
 import { until } from "./test-cluster.js";

@@ -1,8 +1,8 @@
-import { planJson, planLines } from "../cluster-file/plan-text.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.js";
+import { planJson, planLines } from "../output/cluster-plan-text.js";
 import { plural, print, printJson, printMessage } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 
@@ -26,9 +26,9 @@ export const applyCommand = command({
   ],
   async run(args) {
     // Loaded only here, because `--help` needs neither YAML nor the client.
-    const { problemLines, readClusterFile } = await import("../cluster-file/cluster-file.js");
-    const { planChanges } = await import("../cluster-file/plan-changes.js");
-    const { checkPlan } = await import("../cluster-file/apply-plan.js");
+    const { problemLines, readClusterFile } = await import("../../tools/cluster-file/cluster-file.js");
+    const { planChanges } = await import("../../tools/cluster-file/plan-changes.js");
+    const { checkPlan } = await import("../../tools/cluster-file/apply-plan.js");
     const file = readClusterFile(args.file);
     await withQuire(args, async (quire) => {
       const plan = await planChanges(quire, file, { prunes: args.prune, environment: process.env });

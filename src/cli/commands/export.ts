@@ -13,9 +13,9 @@ export const exportCommand = command({
   },
   examples: [["$0 export > cluster.yaml", "a file to edit, to keep in version control, and to apply"]],
   async run(args) {
-    if (args.schema) return printJson((await import("../cluster-file/cluster-file.js")).clusterFileSchema());
-    const { exportCluster, exportText } = await import("../cluster-file/export-cluster.js");
-    const { leftOutOfExport } = await import("../cluster-file/left-out-of-export.js");
+    if (args.schema) return printJson((await import("../../tools/cluster-file/cluster-file.js")).clusterFileSchema());
+    const { exportCluster, exportText } = await import("../../tools/cluster-file/export-cluster.js");
+    const { leftOutOfExport } = await import("../../tools/cluster-file/left-out-of-export.js");
     const [exported, leftOut] = await withQuire(args, (quire) => Promise.all([exportCluster(quire), leftOutOfExport(quire)]));
     if (leftOut.length > 0) printMessage(`quire: besides records, jobs, totals and producer state, the export leaves out ${leftOut.join("; ")}`);
     if (exported.warning !== undefined) printMessage(`quire: the export is marked as partial, because ${exported.warning}`);

@@ -1,7 +1,7 @@
 import type { QueueSummary } from "../../client/index.js";
 import { queueSettingRows } from "../../console/web/model/queues.js";
+import { queueLosses } from "../../tools/cluster-file/risks/queue-losses.js";
 import { command } from "../command-line/command.js";
-import { queueLosses } from "../explain/queue-losses.js";
 import { connectionOptions } from "../options/connection.js";
 import { checkQueueChange, queueSettingOptions, queueSettingsFrom } from "../options/queue-settings.js";
 import { jsonOption, yesOption } from "../options/shared-options.js";

@@ -1,11 +1,11 @@
 import { QuireError } from "../../base/errors.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
 import type { TopicDescription } from "../../client/index.js";
+import { checkHigherQuorums } from "../../tools/cluster-file/risks/check-higher-quorums.js";
+import { newRemovals } from "../../tools/cluster-file/risks/new-removals.js";
 import { command } from "../command-line/command.js";
-import { newRemovals } from "../explain/new-removals.js";
 import { tieringNotes } from "../explain/tiering-notes.js";
 import { changeReplicas } from "../moves/change-replicas.js";
-import { checkHigherQuorums } from "../moves/check-higher-quorums.js";
 import { throttleFrom, waitOptions } from "../moves/move-options.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption, topicArgument, yesOption } from "../options/shared-options.js";

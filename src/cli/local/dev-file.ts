@@ -1,9 +1,9 @@
 import { abortable } from "../../base/waiting.js";
 import { connect, type Quire } from "../../client/index.js";
-import { checkPlan } from "../cluster-file/apply-plan.js";
-import { type ClusterFile, readClusterFile } from "../cluster-file/cluster-file.js";
-import { planChanges } from "../cluster-file/plan-changes.js";
-import { planLines } from "../cluster-file/plan-text.js";
+import { checkPlan } from "../../tools/cluster-file/apply-plan.js";
+import { type ClusterFile, readClusterFile } from "../../tools/cluster-file/cluster-file.js";
+import { planChanges } from "../../tools/cluster-file/plan-changes.js";
+import { planLines } from "../output/cluster-plan-text.js";
 import { printMessage } from "../output/print.js";
 
 /** Reads a cluster file before any broker starts, and returns the function that applies it. @throws QuireError INVALID_FIELD */

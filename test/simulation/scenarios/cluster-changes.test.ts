@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KIB, MIB } from "../../../src/base/limits.js";
-import { checkHigherQuorums } from "../../../src/cli/moves/check-higher-quorums.js";
+import { checkHigherQuorums } from "../../../src/tools/cluster-file/risks/check-higher-quorums.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { numbers, Scenario, SECOND_MS } from "./scenario.js";
 

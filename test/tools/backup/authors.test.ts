@@ -1,7 +1,6 @@
 /** Backups and restores of the authors of routes, between clusters with simulated time. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { leftOutOfExport } from "../../../src/cli/cluster-file/left-out-of-export.js";
 import { authoredRoutes } from "../../../src/client/backup/authored-routes.js";
 import type { Quire } from "../../../src/client/index.js";
 import { createBackup } from "../../../src/tools/backup/create-backup.js";
@@ -10,6 +9,7 @@ import { leftOutOfRestore } from "../../../src/tools/backup/left-out-of-restore.
 import { planRestore } from "../../../src/tools/backup/restore-plan.js";
 import { pointAt } from "../../../src/tools/backup/restore-point.js";
 import { runRestore } from "../../../src/tools/backup/run-restore.js";
+import { leftOutOfExport } from "../../../src/tools/cluster-file/left-out-of-export.js";
 import { MemoryStore } from "../../core/object-store/memory-store.js";
 import { startStage } from "../../server/security/moves/stage.js";
 

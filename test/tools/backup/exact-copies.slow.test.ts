@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { planText } from "../../../src/cli/backup/plan-text.js";
-import { leftOutOfExport } from "../../../src/cli/cluster-file/left-out-of-export.js";
 import { reportOf, statusLine } from "../../../src/cli/mirror/mirror-report.js";
 import { startTestCluster } from "../../../src/testing/index.js";
 import { createBackup } from "../../../src/tools/backup/create-backup.js";
@@ -11,6 +10,7 @@ import { leftOutOfRestore } from "../../../src/tools/backup/left-out-of-restore.
 import { planRestore } from "../../../src/tools/backup/restore-plan.js";
 import { pointAt } from "../../../src/tools/backup/restore-point.js";
 import { runRestore } from "../../../src/tools/backup/run-restore.js";
+import { leftOutOfExport } from "../../../src/tools/cluster-file/left-out-of-export.js";
 import { Findings } from "../../../src/tools/mirror/findings.js";
 import { Mirror } from "../../../src/tools/mirror/mirror.js";
 import { quireSource } from "../../../src/tools/mirror/quire-source.js";

@@ -2,11 +2,11 @@ import { QuireError } from "../../../base/errors.js";
 import { MQTT_LEVEL } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
 import { checkTopicName } from "../../../base/names.js";
-import { inlineYaml } from "../../../cli/cluster-file/format/inline-yaml.js";
-import { count, record, text, type ValueOf } from "../../../cli/cluster-file/format/shapes.js";
-import { type Action, may, type Planning, refuseSetting, type Section } from "../../../cli/cluster-file/sections/section.js";
-import { topicLabel, topics } from "../../../cli/cluster-file/sections/topics.js";
 import type { Quire } from "../../../client/index.js";
+import { inlineYaml } from "../../../tools/cluster-file/format/inline-yaml.js";
+import { count, record, text, type ValueOf } from "../../../tools/cluster-file/format/shapes.js";
+import { type Action, may, type Planning, refuseSetting, type Section } from "../../../tools/cluster-file/sections/section.js";
+import { topicLabel, topics } from "../../../tools/cluster-file/sections/topics.js";
 import { checkMappingFilters } from "../model/mapping.js";
 import { covers } from "../model/names.js";
 

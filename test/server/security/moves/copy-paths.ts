@@ -1,12 +1,12 @@
 /** The paths on which a tool copies content out of a cluster, or into it. */
 import assert from "node:assert/strict";
-import { exportCluster, exportText } from "../../../../src/cli/cluster-file/export-cluster.js";
 import type { Quire } from "../../../../src/client/index.js";
 import { createBackup } from "../../../../src/tools/backup/create-backup.js";
 import { Destination } from "../../../../src/tools/backup/destination.js";
 import { planRestore } from "../../../../src/tools/backup/restore-plan.js";
 import { pointAt } from "../../../../src/tools/backup/restore-point.js";
 import { runRestore } from "../../../../src/tools/backup/run-restore.js";
+import { exportCluster, exportText } from "../../../../src/tools/cluster-file/export-cluster.js";
 import { Findings } from "../../../../src/tools/mirror/findings.js";
 import { Mirror } from "../../../../src/tools/mirror/mirror.js";
 import { quireSource } from "../../../../src/tools/mirror/quire-source.js";

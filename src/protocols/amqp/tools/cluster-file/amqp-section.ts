@@ -1,12 +1,12 @@
 /** The virtual hosts, policies, exchanges, queues and bindings of AMQP. */
 
 import { AMQP_LEVEL, AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
-import { inlineYaml } from "../../../../cli/cluster-file/format/inline-yaml.js";
-import { anyJson, choice, count, differencesOf, flag, record, table, text, type ValueOf } from "../../../../cli/cluster-file/format/shapes.js";
-import { amqpObjects, queueGroups } from "../../../../cli/cluster-file/sections/queue-groups.js";
-import { type Cluster, type Comparison, may, refuseSetting, type Section } from "../../../../cli/cluster-file/sections/section.js";
-import { topicLabel, topics } from "../../../../cli/cluster-file/sections/topics.js";
 import { ifGiven } from "../../../../cli/options/topic-settings.js";
+import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.js";
+import { anyJson, choice, count, differencesOf, flag, record, table, text, type ValueOf } from "../../../../tools/cluster-file/format/shapes.js";
+import { amqpObjects, queueGroups } from "../../../../tools/cluster-file/sections/queue-groups.js";
+import { type Cluster, type Comparison, may, refuseSetting, type Section } from "../../../../tools/cluster-file/sections/section.js";
+import { topicLabel, topics } from "../../../../tools/cluster-file/sections/topics.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { onExchange, onQueue, onVhost } from "../../model/amqp-permissions.js";
 import { amqpNotEnabled } from "../../model/amqp-refusals.js";

@@ -1,7 +1,7 @@
 import { plural } from "../../../../base/text/format.js";
-import { inlineYaml } from "../../../../cli/cluster-file/format/inline-yaml.js";
-import { amqpObjects } from "../../../../cli/cluster-file/sections/queue-groups.js";
-import { type Cluster, may } from "../../../../cli/cluster-file/sections/section.js";
+import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.js";
+import { amqpObjects } from "../../../../tools/cluster-file/sections/queue-groups.js";
+import { type Cluster, may } from "../../../../tools/cluster-file/sections/section.js";
 import { ruleNameOfVhost } from "../../model/amqp-permissions.js";
 import type { FieldTable } from "../../model/field-table.js";
 import { queueRulesOf } from "../../model/queue-rules.js";

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { type ClusterFile, clusterFileSchema, parseClusterFile, readClusterFile } from "../../../src/cli/cluster-file/cluster-file.js";
-import { inlineYaml } from "../../../src/cli/cluster-file/format/inline-yaml.js";
+import { type ClusterFile, clusterFileSchema, parseClusterFile, readClusterFile } from "../../../src/tools/cluster-file/cluster-file.js";
+import { inlineYaml } from "../../../src/tools/cluster-file/format/inline-yaml.js";
 
 const entriesOf = ({ sections }: ClusterFile): unknown[] => [...sections.values()].flatMap((entries) => [...entries.values()]);
 const read = (content: string): unknown[] => entriesOf(parseClusterFile({ path: "f", content }));

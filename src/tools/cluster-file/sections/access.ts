@@ -4,10 +4,10 @@ import { passwordField, quotaField, rolesField, ruleField, storedName } from "..
 import { type AccessRule, allows, OPERATIONS, principalsOf, RESOURCES } from "../../../base/access/access.js";
 import { checkRuleNamesAtLevel } from "../../../base/access/rule-names.js";
 import { SECURITY_LEVEL } from "../../../base/feature-level.js";
+import { ifGiven } from "../../../cli/options/topic-settings.js";
 import { plaintextError } from "../../../client/options/security-options.js";
 import { unicodeText } from "../../../server/config/read-file.js";
 import { readSmallFile } from "../../../server/config/yaml-file.js";
-import { ifGiven } from "../../options/topic-settings.js";
 import { inlineYaml } from "../format/inline-yaml.js";
 import { choice, count, differencesOf, flag, list, record, type Shape, size, text, type ValueOf } from "../format/shapes.js";
 import { may, type Planning, refuseSetting, type Section } from "./section.js";

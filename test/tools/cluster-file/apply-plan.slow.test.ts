@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Ajv } from "ajv";
 import { parse } from "yaml";
-import { checkPlan } from "../../../src/cli/cluster-file/apply-plan.js";
-import { clusterFileSchema, parseClusterFile } from "../../../src/cli/cluster-file/cluster-file.js";
-import { exportCluster, exportText } from "../../../src/cli/cluster-file/export-cluster.js";
-import { planChanges } from "../../../src/cli/cluster-file/plan-changes.js";
 import { QuireError } from "../../../src/client/index.js";
 import { tableNames } from "../../../src/client/outbox/table-names.js";
+import { checkPlan } from "../../../src/tools/cluster-file/apply-plan.js";
+import { clusterFileSchema, parseClusterFile } from "../../../src/tools/cluster-file/cluster-file.js";
+import { exportCluster, exportText } from "../../../src/tools/cluster-file/export-cluster.js";
+import { planChanges } from "../../../src/tools/cluster-file/plan-changes.js";
 import { startMemoryCluster } from "../../support/memory-cluster.js";
 
 const EVERYTHING = `

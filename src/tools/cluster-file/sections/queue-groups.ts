@@ -6,8 +6,8 @@ import { jobFeaturesNotEnabled } from "../../../base/refusals.js";
 import type { QueueOptions, QueueSummary, Quire } from "../../../client/index.js";
 import { rethrowWithOptionName, settingsOf } from "../../../client/queue/work-options.js";
 import { adoptedTopicOf } from "../../../protocols/amqp/model/queue-rules.js";
-import { queueLosses } from "../../explain/queue-losses.js";
 import { choice, count, duration, flag, record, type Shape, size, text, type ValueOf } from "../format/shapes.js";
+import { queueLosses } from "../risks/queue-losses.js";
 import { may, refuseSetting, type Section } from "./section.js";
 import { topicLabel, topics } from "./topics.js";
 

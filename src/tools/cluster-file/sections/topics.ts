@@ -9,13 +9,13 @@ import { checkQuorum, majority } from "../../../base/topics/quorum-settings.js";
 import { checkSchemasChange, SCHEMAS_TOPIC } from "../../../base/topics/schemas-topic.js";
 import { turnsTieringOn } from "../../../base/topics/tiering.js";
 import { TIMESTAMP_TYPES } from "../../../base/topics/timestamp-type.js";
+import { ifGiven } from "../../../cli/options/topic-settings.js";
 import type { TopicDescription, TopicSettings, UpdateTopicOptions } from "../../../client/index.js";
 import { checkOwnedTopicChange } from "../../../protocols/amqp/model/queue-parts.js";
-import { forEachLimited } from "../../../tools/backup/for-each-limited.js";
-import { newRemovals } from "../../explain/new-removals.js";
-import { checkHigherQuorums } from "../../moves/check-higher-quorums.js";
-import { ifGiven } from "../../options/topic-settings.js";
+import { forEachLimited } from "../../backup/for-each-limited.js";
 import { choice, count, differencesOf, duration, flag, record, type Shape, size, table, text, type ValueOf } from "../format/shapes.js";
+import { checkHigherQuorums } from "../risks/check-higher-quorums.js";
+import { newRemovals } from "../risks/new-removals.js";
 import { type Action, type Cluster, type Comparison, may, refuseSetting, type Section } from "./section.js";
 
 const CALLS_AT_ONCE = 16;

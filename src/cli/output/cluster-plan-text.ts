@@ -1,7 +1,7 @@
 import { shortened } from "../../base/shown.js";
 import { printable } from "../../base/text/fit-text.js";
-import { inlineYaml } from "./format/inline-yaml.js";
-import type { Plan } from "./plan-changes.js";
+import { inlineYaml } from "../../tools/cluster-file/format/inline-yaml.js";
+import type { Plan } from "../../tools/cluster-file/plan-changes.js";
 
 const SIGNS = { create: "+", update: "~", delete: "-" };
 const UNLISTED_MAX = 5;
