@@ -148,6 +148,8 @@ export const queueLimits = {
   leasedPerPartition: 1_000_000,
   /** Approximate maximum size of the jobs of one group and partition that have a history: retries, and dead letters that hold a key or are not written yet. */
   triedBytesPerPartition: 8 * MIB,
+  /** The same for the requeued messages of a served queue. It exceeds the histories of as many jobs as can be leased. */
+  requeuedBytesPerPartition: 64 * MIB,
   /** Maximum number of unfinished records with a delay, a priority or an expiry. Further delayed records are refused. */
   marksPerPartition: 4_000_000,
   jobIdsPerPartition: 1_000_000,

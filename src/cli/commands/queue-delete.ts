@@ -1,5 +1,5 @@
+import { partInUse } from "../../base/queues/served-queue-guards.js";
 import { countedJobs } from "../../console/web/model/queues.js";
-import { partInUse } from "../../protocols/amqp/model/queue-parts.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption, yesOption } from "../options/shared-options.js";

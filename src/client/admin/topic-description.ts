@@ -1,5 +1,5 @@
+import type { ScopedName } from "../../base/queues/served-queue.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
-import type { AmqpName } from "../../protocols/amqp/model/topology.js";
 import { cleanupFrom, cleanupNumber, FlushMode, type TopicMessage, timestampTypeFrom, timestampTypeNumber } from "../../wire/messages/admin-messages.js";
 import type { CallLimits } from "../connection/calls.js";
 import { type ReplicaDescription, replicaDescription } from "./cluster-description.js";
@@ -139,7 +139,7 @@ export interface TopicDescription {
   readonly version: number;
   readonly partitionStates: readonly PartitionDescription[];
   /** Present if the topic holds the messages of an AMQP queue, and is deleted with it. */
-  readonly amqpQueue?: AmqpName;
+  readonly amqpQueue?: ScopedName;
 }
 
 export interface DescribeTopicOptions extends CallLimits {

@@ -1,7 +1,7 @@
 import { type Filter, normalFilter } from "../../base/filters/filter.js";
 import { keepingOf } from "../../base/queues/queue-settings.js";
+import type { ScopedName } from "../../base/queues/served-queue.js";
 import { tenantLimitsOf } from "../../base/queues/tenant-limits.js";
-import type { AmqpName } from "../../protocols/amqp/model/topology.js";
 import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/messages/queue-messages.js";
 import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
 import type { KeepFinished, QueueLimits, QueueOptions, QueueRetries } from "./work-options.js";
@@ -22,7 +22,7 @@ export interface QueueSummary extends Required<Omit<QueueOptions, "retries" | "l
   /** Absent if every record is a job. */
   readonly filter?: Filter;
   /** Present if the group serves an AMQP queue, whose arguments and policy then apply. */
-  readonly amqpQueue?: AmqpName;
+  readonly amqpQueue?: ScopedName;
   /** Present if the group was created as a Kafka share group. */
   readonly shareGroup?: true;
 }

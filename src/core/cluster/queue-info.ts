@@ -4,8 +4,8 @@ import type { Authored, Authors } from "../../base/access/authors.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
 import type { Recurrence } from "../../base/queues/recurrence.js";
 import type { MissedOccurrences, ScheduleOverlap } from "../../base/queues/schedule-rules.js";
+import type { ServedQueue } from "../../base/queues/served-queue.js";
 import type { ShareSettings, ShareSettingsChange } from "../../base/queues/share-settings.js";
-import type { ServedQueue } from "../../protocols/amqp/model/topology.js";
 
 export interface QueueGroupInfo {
   /** Groups and schedules share one counter for ids. No id is used twice. */

@@ -2,15 +2,15 @@
  * The permissions on a protocol's object that a general call on its topic or group needs.
  *
  * Some general calls equal a call of the owner: deleting a queue's own topic deletes the queue as a whole, and a drain purges it. Programs rely on them, so
- * they stay, for the users who may make the owner's call. The controller refuses those without such an equal: see base/amqp/queue-parts.ts.
+ * they stay, for the users who may make the owner's call. The controller refuses those without such an equal: see base/queues/served-queue-guards.ts.
  */
 import { type Permission, waivable } from "../../base/access/access.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
+import { droppingSetting, servedQueueCommand, servesQueue } from "../../base/queues/served-queue-guards.js";
 import { shortensRetention } from "../../base/topics/cleanup.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { ClusterView, TopicChange } from "../../core/cluster/view.js";
 import { onQueue } from "../../protocols/amqp/model/amqp-permissions.js";
-import { amqpQueueCommand, droppingSetting, servesQueue } from "../../protocols/amqp/model/queue-parts.js";
 import type { AmqpName, StoredQueueInfo } from "../../protocols/amqp/model/topology.js";
 import { DEFAULT_MQTT_TOPIC } from "../../protocols/mqtt/model/mapping.js";
 
@@ -18,7 +18,7 @@ export const queueOwning = (view: ClusterView, topic: string): StoredQueueInfo |
 
 const like = (verb: "delete" | "purge", part: string, queue: AmqpName): Permission => ({
   ...waivable(onQueue(verb === "purge" ? "read" : "delete", queue)),
-  why: `${servesQueue(part, queue)}, so the call needs the permission of "${amqpQueueCommand(verb, queue)}"`,
+  why: `${servesQueue(part, queue)}, so the call needs the permission of "${servedQueueCommand(verb, queue)}"`,
 });
 
 export function toDeleteOwnedTopic(view: ClusterView, topic: string): Permission[] {

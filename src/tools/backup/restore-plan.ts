@@ -15,11 +15,11 @@ import {
   WHOLE_COPIES_LEVEL,
 } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
+import { settingsForCopy } from "../../base/queues/copy-settings.js";
 import { RESTORE_ORIGIN_PREFIX } from "../../base/records/copied-batch.js";
 import { jobFeaturesNotEnabled } from "../../base/refusals.js";
 import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.js";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../../client/index.js";
-import { settingsForCopy } from "../../protocols/amqp/model/copy-settings.js";
 import { keyOfName } from "../../protocols/amqp/model/descriptions.js";
 import { belongsToClient } from "../../protocols/amqp/model/queue-rules.js";
 import { type AmqpPlan, type PlannedQueue, planAmqp } from "../../protocols/amqp/tools/backup/restore-amqp.js";

@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { KAFKA_LEVEL } from "../../base/feature-level.js";
+import { settingsForCopy } from "../../base/queues/copy-settings.js";
 import type { Quire } from "../../client/index.js";
-import { settingsForCopy } from "../../protocols/amqp/model/copy-settings.js";
 import { FinishedJobsReader } from "./finished-jobs.js";
 import { leftInQuire } from "./left-in-quire.js";
 import { sideError } from "./mirror-context.js";

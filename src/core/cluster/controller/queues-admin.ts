@@ -1,7 +1,7 @@
 import { QUEUES_LEVEL } from "../../../base/feature-level.js";
 import { checkQueueGroupNameAtLevel } from "../../../base/names.js";
+import { checkOwnedGroupChange, partInUse } from "../../../base/queues/served-queue-guards.js";
 import { queuesNotEnabled } from "../../../base/refusals.js";
-import { checkOwnedGroupChange, partInUse } from "../../../protocols/amqp/model/queue-parts.js";
 import type { MetadataSections } from "../metadata/metadata-sections.js";
 import type { QueueCommand, QueuesAdmin } from "../queue-info.js";
 import type { ControllerOptions } from "./controller.js";

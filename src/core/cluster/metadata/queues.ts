@@ -6,10 +6,10 @@ import { describeFilter, type Filter, isSameFilter, normalFilter } from "../../.
 import { queueLimits } from "../../../base/limits.js";
 import { checkTopicNameAtLevel } from "../../../base/names.js";
 import { checkQueueSettings, defaultQueueSettings, hasTenantLimits, type QueueSettings } from "../../../base/queues/queue-settings.js";
+import type { ServedQueue } from "../../../base/queues/served-queue.js";
+import { servedQueueCommand } from "../../../base/queues/served-queue-guards.js";
 import { SHARE_DEFAULTS, type ShareSettings } from "../../../base/queues/share-settings.js";
 import { queueNotFound, topicNotFound } from "../../../base/refusals.js";
-import { amqpQueueCommand } from "../../../protocols/amqp/model/queue-parts.js";
-import type { ServedQueue } from "../../../protocols/amqp/model/topology.js";
 import type {
   ConfigureQueue,
   ConfigureShareGroup,
@@ -324,7 +324,7 @@ function deadLetterRouteAfter({ topic, name, settings, by }: ConfigureQueue, kno
 }
 
 function restarted(known: QueueGroupInfo, begun: QueueGroupInfo): QueueGroupInfo {
-  if (known.amqp !== undefined) throw kindMismatch(known.name, "serves an AMQP queue", amqpQueueCommand("delete", known.amqp));
+  if (known.amqp !== undefined) throw kindMismatch(known.name, "serves an AMQP queue", servedQueueCommand("delete", known.amqp));
   return { ...begun, ...(known.isShare && { isShare: true }) };
 }
 

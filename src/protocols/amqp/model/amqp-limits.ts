@@ -40,8 +40,6 @@ export const amqpLimits = {
   surplusMs: 100,
   /** The time for which a count, a get or a purge waits for the end of the transactions that it finds open. */
   markerWaitMs: 1_000,
-  /** The messages of a stored queue that have been requeued. It exceeds the histories of as many jobs as can be leased. */
-  requeuedBytes: 64 * MIB,
   /** The nesting of tables and arrays. It bounds the recursion of the parser. */
   tableDepth: 100,
   /** The dead letters of a stored queue that wait for their targets. Further expired or dropped messages stay in the log until there is room. */

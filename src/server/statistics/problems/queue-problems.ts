@@ -1,8 +1,8 @@
 import { QUEUE_BEHIND_MS } from "../../../base/queues/job-states.js";
 import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.js";
+import { describeQueue } from "../../../base/queues/served-queue.js";
+import { servedQueueCommand } from "../../../base/queues/served-queue-guards.js";
 import { formatDuration, plural } from "../../../base/text/format.js";
-import { describeObject } from "../../../protocols/amqp/model/amqp-refusals.js";
-import { amqpQueueCommand } from "../../../protocols/amqp/model/queue-parts.js";
 import type { QueueProgress } from "../queue-progress.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";
@@ -37,7 +37,8 @@ export function* queueProblems(findings: Findings): Iterable<Problem> {
 
 const waits = (count: number): string => plural(count, "job waits", "jobs wait");
 
-const deletion = ({ amqp }: Subject["info"], words: string): string => (amqp === undefined ? `quire queue delete ${words}` : amqpQueueCommand("delete", amqp));
+const deletion = ({ amqp }: Subject["info"], words: string): string =>
+  amqp === undefined ? `quire queue delete ${words}` : servedQueueCommand("delete", amqp);
 
 /** Warns from a fifth of the time on, also about a paused group. */
 function abandoned({ info, title, words, unusedSinceMs }: Subject, { now }: Findings): Finding | undefined {
@@ -73,7 +74,7 @@ function full({ info, title, words, fullPartitions }: Subject, { seen }: Finding
   if (info.amqp?.rules.deadLetterExchange !== undefined) {
     return {
       kind: "QUEUE_FULL",
-      summary: `The dead letters of ${describeObject("queue", info.amqp)} wait, because a target of exchange '${info.amqp.rules.deadLetterExchange}' refuses them`,
+      summary: `The dead letters of ${describeQueue(info.amqp)} wait, because a target of exchange '${info.amqp.rules.deadLetterExchange}' refuses them`,
       remedy: "Consume from that target, or raise its length limit; the broker's log names it. If an access rule is the cause, ROUTE_SUSPENDED names it",
       sinceMs,
     };

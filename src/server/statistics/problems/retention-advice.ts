@@ -1,8 +1,8 @@
 /** Commands that relieve a disk. They limit the size of a topic, because a fixed age does not help if all records are younger. */
 
 import { MIB } from "../../../base/limits.js";
+import { servedQueueCommand } from "../../../base/queues/served-queue-guards.js";
 import { hasRetention } from "../../../base/topics/cleanup.js";
-import { amqpQueueCommand } from "../../../protocols/amqp/model/queue-parts.js";
 import type { Snapshot } from "../snapshot.js";
 
 /** Says how a topic keeps about its present size. A partition exceeds its retention size by up to one segment. */
@@ -34,7 +34,7 @@ export function freeSpace(topic: string, now: Snapshot): string {
 /** Retention does not delete the backlog of an AMQP queue. */
 function shortenQueue(topic: string, { queues }: Snapshot): string | undefined {
   const queue = queues.find(({ info, waiting }) => info.topic === topic && info.amqp?.ownsTopic === true && waiting > 0)?.info.amqp;
-  return queue && `Consume its AMQP queue, limit that with \`quire amqp policy set\`, or delete its messages with \`${amqpQueueCommand("purge", queue)}\``;
+  return queue && `Consume its AMQP queue, limit that with \`quire amqp policy set\`, or delete its messages with \`${servedQueueCommand("purge", queue)}\``;
 }
 
 const hasTiers = (name: string, { topics }: Snapshot): boolean => topics.get(name)?.topic.settings.tiered !== undefined;

@@ -3,7 +3,7 @@
 import { queueLimits } from "../../../../base/limits.js";
 import type { Random } from "../../../../base/ports.js";
 import type { QueueSettings } from "../../../../base/queues/queue-settings.js";
-import type { QueueRules } from "../../../../protocols/amqp/model/topology.js";
+import type { QueueRules } from "../../../../base/queues/served-queue.js";
 import type { Settlement } from "../queues-port.js";
 import type { SettleStep } from "../state/queue-steps.js";
 import type { TriedJob } from "../state/tried-jobs.js";

@@ -1,9 +1,10 @@
 import { QuireError } from "../../../../base/errors.js";
+import { overflowError } from "../../../../base/queues/overflow.js";
 import { Compression } from "../../../../base/records/record-batch.js";
 import { amqpLimits } from "../../../../protocols/amqp/model/amqp-limits.js";
+import { queueFull } from "../../../../protocols/amqp/model/amqp-refusals.js";
 import { fieldOf, stringOf } from "../../../../protocols/amqp/model/field-table.js";
 import { type MessageRecord, messageOfRecord } from "../../../../protocols/amqp/model/message-record.js";
-import { overflowError } from "../../../../protocols/amqp/model/overflow.js";
 import type { ServedQueue } from "../../../../protocols/amqp/model/topology.js";
 import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
 import type { ProduceRequest } from "../../data-plane-port.js";
@@ -77,7 +78,7 @@ export class LengthAdmission {
     const ends = compression === Compression.none && kafka === undefined ? this.#records.layout(body, recordCount, body.length).ends : undefined;
     const isRefused = (at: number): boolean => ends === undefined || !wasRejected(this.#records.decode(body.subarray(ends[at - 1] ?? 0, ends[at])));
     const refused = Array.from({ length: recordCount }, (_, at) => at).filter(isRefused);
-    if (refused.length > 0) throw overflowError(queue, `its limit of ${amqpLimits.dyingMessages} dead letters that wait for a target`, refused);
+    if (refused.length > 0) throw overflowError(queueFull(queue, `its limit of ${amqpLimits.dyingMessages} dead letters that wait for a target`), refused);
   }
 
   #reserve({ batch, jobs = [] }: ProduceRequest, queue: ServedQueue, now: Occupancy, bodies: readonly number[] | undefined): Reserved {
@@ -101,7 +102,7 @@ export class LengthAdmission {
         reserved.bytes += ahead < 0 ? 0 : bytes;
       }
     }
-    if (refused.length > 0) throw overflowError(queue, limit, refused);
+    if (refused.length > 0) throw overflowError(queueFull(queue, limit), refused);
     return reserved;
   }
 

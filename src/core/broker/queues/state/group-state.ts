@@ -1,5 +1,4 @@
 import { queueLimits } from "../../../../base/limits.js";
-import { amqpLimits } from "../../../../protocols/amqp/model/amqp-limits.js";
 import type { ByteReader, ByteWriter } from "../../formats/bytes.js";
 import { OffsetSet } from "../../formats/offset-set.js";
 import type { FinishedStore } from "../results/finished-store.js";
@@ -95,7 +94,7 @@ export class GroupState {
   /** Whether so many jobs have a history that no further ones may begin. */
   get isFull(): boolean {
     // A consumer with a large prefetch may hold all requeued messages, which must not stop the others.
-    if (this.amqp !== undefined) return this.tried.dying >= DYING_MAX || this.tried.bytes >= amqpLimits.requeuedBytes;
+    if (this.amqp !== undefined) return this.tried.dying >= DYING_MAX || this.tried.bytes >= queueLimits.requeuedBytesPerPartition;
     return this.tried.bytes + this.dead.holdingBytes >= queueLimits.triedBytesPerPartition;
   }
 

@@ -1,12 +1,12 @@
 import { QuireError } from "../../../../../base/errors.js";
 import { ATOMIC_EDITS_LEVEL } from "../../../../../base/feature-level.js";
 import { checkTopicName } from "../../../../../base/names.js";
+import { checkOwnedTopicChange } from "../../../../../base/queues/served-queue-guards.js";
 import { checkSchemasChange } from "../../../../../base/topics/schemas-topic.js";
 import { audited } from "../../../../../server/routing/audited.js";
 import { newestTopic } from "../../../../../server/routing/newest-topic.js";
 import { queueOwning } from "../../../../../server/routing/owner-permissions.js";
 import { updateTopic } from "../../../../../server/routing/topics.js";
-import { checkOwnedTopicChange } from "../../../../amqp/model/queue-parts.js";
 import type { AlterConfigsRequest, AlterConfigsResponse } from "../../../protocol/generated/alter-configs.js";
 import type { IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse } from "../../../protocol/generated/incremental-alter-configs.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";

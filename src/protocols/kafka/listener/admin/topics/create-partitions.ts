@@ -1,8 +1,8 @@
+import { checkOwnedTopicChange } from "../../../../../base/queues/served-queue-guards.js";
 import { checkChosenPlacements } from "../../../../../core/cluster/controller/check-chosen-placements.js";
 import { audited } from "../../../../../server/routing/audited.js";
 import { queueOwning } from "../../../../../server/routing/owner-permissions.js";
 import { updateTopic } from "../../../../../server/routing/topics.js";
-import { checkOwnedTopicChange } from "../../../../amqp/model/queue-parts.js";
 import type { CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitionsTopic } from "../../../protocol/generated/create-partitions.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { answerEach, checkCount, distinct, need, refuseRepeated } from "../admin-steps.js";

@@ -2,22 +2,19 @@
  * A leader refuses a whole batch if some of its messages exceed a length limit, and names these in the error. The writer sends the others again. An
  * acknowledged batch therefore never contains a refused message, also when a later leader recognises it.
  */
-import { QuireError } from "../../../base/errors.js";
-import { queueFull } from "./amqp-refusals.js";
-import type { AmqpName } from "./topology.js";
+import { QuireError } from "../errors.js";
 
 /** Further ranges are named when the rest of the batch is sent again. */
 const RANGES_MAX = 64;
 
-/** @param positions rising, and not empty */
-export function overflowError(at: AmqpName, limit: string, positions: readonly number[]): QuireError {
+/** Adds the refused positions to a QUEUE_FULL error. @param positions rising, and not empty */
+export function overflowError({ message, details }: QuireError, positions: readonly number[]): QuireError {
   const ranges: [first: number, last: number][] = [];
   for (const position of positions) {
     const range = ranges.at(-1);
     if (range?.[1] === position - 1) range[1] = position;
     else if (ranges.length < RANGES_MAX) ranges.push([position, position]);
   }
-  const { message, details } = queueFull(at, limit);
   return new QuireError("QUEUE_FULL", message, {
     details: { ...details, positions: ranges.map((range) => range.join("-")).join(",") },
     retryAfterMs: 100,

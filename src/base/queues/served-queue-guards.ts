@@ -1,10 +1,9 @@
-/** The general calls that would break an AMQP queue through its topic or its group. They are refused for every user. */
-import type { QuireError } from "../../../base/errors.js";
-import { isSameFilter, normalFilter } from "../../../base/filters/filter.js";
-import type { QueueSettings } from "../../../base/queues/queue-settings.js";
-import { shellWord } from "../../../base/text/shell-word.js";
-import { describeObject, preconditionFailed } from "./amqp-refusals.js";
-import type { AmqpName, ServedQueue } from "./topology.js";
+/** The general calls that would break a served queue through its topic or its group. They are refused for every user. */
+import { QuireError } from "../errors.js";
+import { isSameFilter, normalFilter } from "../filters/filter.js";
+import { shellWord } from "../text/shell-word.js";
+import type { QueueSettings } from "./queue-settings.js";
+import { describeQueue, type ScopedName, type ServedQueue } from "./served-queue.js";
 
 interface TopicShape {
   readonly partitions?: number | undefined;
@@ -13,22 +12,21 @@ interface TopicShape {
 
 const ADOPT = "for that, create an ordinary topic, and declare a queue with the argument x-quire-topic";
 
-export const amqpQueueCommand = (verb: "delete" | "purge", { vhost, name }: AmqpName): string =>
+const refusal = (message: string, { vhost, name }: ScopedName): QuireError => new QuireError("PRECONDITION_FAILED", message, { details: { vhost, name } });
+
+export const servedQueueCommand = (verb: "delete" | "purge", { vhost, name }: ScopedName): string =>
   `quire amqp queue ${verb} ${shellWord(name)}${vhost === "/" ? "" : ` --vhost ${shellWord(vhost)}`}`;
 
 /** @param part such as `topic orders` */
-export const servesQueue = (part: string, queue: AmqpName): string => `${part} serves the AMQP ${describeObject("queue", queue)}`;
+export const servesQueue = (part: string, queue: ScopedName): string => `${part} serves the AMQP ${describeQueue(queue)}`;
 
-export const partInUse = (part: string, queue: AmqpName): QuireError =>
-  preconditionFailed(
-    `${servesQueue(part, queue)}, whose messages and bindings would be lost; delete that queue with: ${amqpQueueCommand("delete", queue)}`,
-    queue,
-  );
+export const partInUse = (part: string, queue: ScopedName): QuireError =>
+  refusal(`${servesQueue(part, queue)}, whose messages and bindings would be lost; delete that queue with: ${servedQueueCommand("delete", queue)}`, queue);
 
 /** Only changes count, so that a topic with such a setting from an earlier release can still be updated. @throws QuireError PRECONDITION_FAILED */
-export function checkOwnedTopicChange(owner: AmqpName | undefined, topic: TopicShape & { readonly name: string }, change: TopicShape): void {
+export function checkOwnedTopicChange(owner: ScopedName | undefined, topic: TopicShape & { readonly name: string }, change: TopicShape): void {
   const promise = brokenPromise(topic, change);
-  if (owner !== undefined && promise !== undefined) throw preconditionFailed(`${servesQueue(`topic ${topic.name}`, owner)}, ${promise}; ${ADOPT}`, owner);
+  if (owner !== undefined && promise !== undefined) throw refusal(`${servesQueue(`topic ${topic.name}`, owner)}, ${promise}; ${ADOPT}`, owner);
 }
 
 function brokenPromise(before: TopicShape, { partitions = 0, settings: { cleanup = "delete", flush } = {} }: TopicShape): string | undefined {
@@ -53,5 +51,5 @@ export function checkOwnedGroupChange(
   const setting = droppingSetting(settings, change);
   if (amqp?.ownsTopic !== true || setting === undefined) return;
   const remedy = "select messages with bindings, or let them expire with: quire amqp policy set";
-  throw preconditionFailed(`${servesQueue(`queue group ${name}`, amqp)}, which would lose confirmed messages with ${setting}; ${remedy}`, amqp);
+  throw refusal(`${servesQueue(`queue group ${name}`, amqp)}, which would lose confirmed messages with ${setting}; ${remedy}`, amqp);
 }
