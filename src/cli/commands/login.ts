@@ -1,5 +1,6 @@
 import { hostname } from "node:os";
 import { QuireError, toQuireError } from "../../base/errors.js";
+import { ifGiven } from "../../base/if-given.js";
 import type { Quire, TokenDescription } from "../../client/index.js";
 import { lifetimeMsOf } from "../access/access-options.js";
 import { formatValidity } from "../access/access-output.js";
@@ -10,7 +11,6 @@ import { revokeStoredToken } from "../access/revoke-stored-token.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, tlsOptions, withConnection } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
-import { ifGiven } from "../options/topic-settings.js";
 import { print, printJson, printMessage } from "../output/print.js";
 
 export const loginCommand = command({

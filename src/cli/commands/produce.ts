@@ -2,6 +2,7 @@ import { constants, createReadStream, fstatSync, openSync, statSync } from "node
 import { Socket } from "node:net";
 import type { Readable } from "node:stream";
 import { QuireError } from "../../base/errors.js";
+import { ifGiven } from "../../base/if-given.js";
 import { queueLimits } from "../../base/limits.js";
 import { systemClock } from "../../base/system-ports.js";
 import { formatBytes } from "../../server/config/units.js";
@@ -16,7 +17,6 @@ import { inputChoicesOf, inputOptions } from "../options/input-options.js";
 import { durationWithin, priorityOf, priorityOption } from "../options/job-options.js";
 import { sendJobOptions, sendJobOptionsOf } from "../options/send-job-options.js";
 import { compressionOption, jsonOption, topicArgument } from "../options/shared-options.js";
-import { ifGiven } from "../options/topic-settings.js";
 import { plural, printJson, printMessage } from "../output/print.js";
 import type { ProgressBar } from "../output/progress-bar.js";
 

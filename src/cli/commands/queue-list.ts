@@ -1,3 +1,4 @@
+import { ifGiven } from "../../base/if-given.js";
 import { JOB_STATES } from "../../base/queues/job-states.js";
 import type { QueueDescription } from "../../client/index.js";
 import { formatOldest, formatReported, formatWorkers, queueCondition } from "../../console/web/model/queues.js";
@@ -6,7 +7,6 @@ import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption, prefixOption } from "../options/shared-options.js";
-import { ifGiven } from "../options/topic-settings.js";
 import { table } from "../output/print.js";
 
 export const queueListCommand = command({

@@ -1,10 +1,10 @@
+import { ifGiven } from "../../base/if-given.js";
 import { describeHolder } from "../../base/queues/schedule-rules.js";
 import { systemClock } from "../../base/system-ports.js";
 import { formatFromNow, formatRecurrence } from "../../console/web/model/queues.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
-import { ifGiven } from "../options/topic-settings.js";
 import { print, printJson, table } from "../output/print.js";
 import { bytesCell } from "../queues/previews.js";
 import { formatNext, scheduleJson } from "../queues/schedule-output.js";

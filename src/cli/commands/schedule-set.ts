@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { ifGiven } from "../../base/if-given.js";
 import { queueLimits } from "../../base/limits.js";
 import { MISSED_OCCURRENCES, SCHEDULE_OVERLAPS } from "../../base/queues/schedule-rules.js";
 import { systemClock } from "../../base/system-ports.js";
@@ -8,7 +9,6 @@ import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { durationWithin, priorityOf, priorityOption } from "../options/job-options.js";
 import { jsonOption } from "../options/shared-options.js";
-import { ifGiven } from "../options/topic-settings.js";
 import { print, printJson } from "../output/print.js";
 import { formatNext, scheduleArguments, scheduleJson } from "../queues/schedule-output.js";
 

@@ -1,10 +1,10 @@
 import { QuireError } from "../../base/errors.js";
+import { ifGiven } from "../../base/if-given.js";
 import { lifetimeMsOf } from "../access/access-options.js";
 import { formatValidity } from "../access/access-output.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
-import { ifGiven } from "../options/topic-settings.js";
 import { print, printJson, printMessage } from "../output/print.js";
 
 export const tokenCreateCommand = command({

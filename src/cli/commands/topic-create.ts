@@ -1,9 +1,10 @@
+import { ifGiven } from "../../base/if-given.js";
 import { checkTopicName } from "../../base/names.js";
 import { command } from "../command-line/command.js";
 import { tieringNotes } from "../explain/tiering-notes.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
-import { ifGiven, replicationOptions, topicSettingOptions, topicSettingsFrom } from "../options/topic-settings.js";
+import { replicationOptions, topicSettingOptions, topicSettingsFrom } from "../options/topic-settings.js";
 import { plural, print, printJson } from "../output/print.js";
 
 export const topicCreateCommand = command({

@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { ifGiven } from "../../base/if-given.js";
 import { compactionOf } from "../../base/topics/cleanup.js";
 import type { TopicDescription } from "../../client/index.js";
 import { checkHigherQuorums } from "../../tools/cluster-file/risks/check-higher-quorums.js";
@@ -9,7 +10,7 @@ import { changeReplicas } from "../moves/change-replicas.js";
 import { throttleFrom, waitOptions } from "../moves/move-options.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption, topicArgument, yesOption } from "../options/shared-options.js";
-import { ifGiven, quorumOptions, refuseBareTime, settingRows, topicSettingOptions, topicSettingsFrom } from "../options/topic-settings.js";
+import { quorumOptions, refuseBareTime, settingRows, topicSettingOptions, topicSettingsFrom } from "../options/topic-settings.js";
 import { paragraph, print, printJson, table } from "../output/print.js";
 import { isConfirmed } from "../output/prompt.js";
 

@@ -1,10 +1,10 @@
+import { ifGiven } from "../../base/if-given.js";
 import { userArgument } from "../access/access-options.js";
 import { userSummary } from "../access/access-output.js";
 import { readNewPassword } from "../access/read-password.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
-import { ifGiven } from "../options/topic-settings.js";
 import { print, printJson } from "../output/print.js";
 
 export const userCreateCommand = command({

@@ -1,4 +1,5 @@
 import { QuireError } from "../../base/errors.js";
+import { ifGiven } from "../../base/if-given.js";
 import { accessLimits } from "../../base/limits.js";
 import { userArgument } from "../access/access-options.js";
 import { userSummary } from "../access/access-output.js";
@@ -7,7 +8,6 @@ import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { durationWithin } from "../options/job-options.js";
 import { jsonOption } from "../options/shared-options.js";
-import { ifGiven } from "../options/topic-settings.js";
 import { print, printJson } from "../output/print.js";
 
 export const userUpdateCommand = command({

@@ -2,12 +2,12 @@
 
 import type { InferredOptionTypes } from "yargs";
 import { QuireError } from "../../base/errors.js";
+import { ifGiven } from "../../base/if-given.js";
 import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
 import type { QueueOptions, QueueSummary } from "../../client/index.js";
 import { formatBytes, formatDuration } from "../../server/config/units.js";
 import { filterOf, filterOptions } from "./filter-options.js";
 import { durationWithin, numberWithin } from "./job-options.js";
-import { ifGiven } from "./topic-settings.js";
 import { sizeOf } from "./unit-options.js";
 
 const text = (describe: string) => ({ type: "string", requiresArg: true, describe }) as const;

@@ -1,10 +1,11 @@
 /** The flags of `quire produce` for job ids and the retries of single jobs. */
+
 import { QuireError } from "../../base/errors.js";
+import { ifGiven } from "../../base/if-given.js";
 import { queueLimits } from "../../base/limits.js";
 import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
 import type { SendOptions } from "../../client/index.js";
 import { durationWithin, numberWithin } from "./job-options.js";
-import { ifGiven } from "./topic-settings.js";
 
 export const sendJobOptions = {
   "job-id": { type: "string", requiresArg: true, describe: "Job id of all records. Queue groups skip further jobs with this id for 5 minutes" },

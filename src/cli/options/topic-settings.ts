@@ -1,6 +1,7 @@
 /** The settings of a topic: as options of commands, and as rows of a table. */
 
 import { QuireError } from "../../base/errors.js";
+import { ifGiven } from "../../base/if-given.js";
 import { CLEANUPS, type CompactionSettings, compactionOf, hasRetention } from "../../base/topics/cleanup.js";
 import { TIMESTAMP_TYPES, usesAppendTime } from "../../base/topics/timestamp-type.js";
 import type { TopicDescription, TopicSettings } from "../../client/index.js";
@@ -101,14 +102,6 @@ export function refuseBareTime(option: string, time: string | undefined): void {
 function tieredFrom({ tiered, "no-tiered": isOff }: SettingArgs): boolean | undefined {
   if (tiered === true && isOff === true) throw new QuireError("INVALID_FIELD", "--tiered and --no-tiered exclude each other; use one of them");
   return isOff === true ? false : tiered;
-}
-
-/**
- * Returns an object with the field `name`, or an empty object if there is no value. A missing setting gets the broker's
- * default in a new topic, and stays unchanged in an update.
- */
-export function ifGiven<K extends string, V>(name: K, value: V | undefined): { [P in K]?: V } {
-  return value === undefined ? {} : ({ [name]: value } as { [P in K]: V });
 }
 
 /** @throws QuireError INVALID_FIELD */

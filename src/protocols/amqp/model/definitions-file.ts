@@ -3,7 +3,7 @@
 import { QuireError } from "../../../base/errors.js";
 import { isJsonObject } from "../../../base/is-json-object.js";
 import { shown } from "../../../base/shown.js";
-import { sortedJson } from "./descriptions.js";
+import { sortedJson } from "../../../base/sorted-json.js";
 import { tableOfJson } from "./table-json.js";
 import { QUEUE_TYPES, type QueueType } from "./topology.js";
 

@@ -1,5 +1,5 @@
 /** The AMQP objects as operators see them. */
-import { isJsonObject } from "../../../base/is-json-object.js";
+import { sortedJson } from "../../../base/sorted-json.js";
 import { jsonOfTable } from "./table-json.js";
 import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeSpec, PolicySpec, VhostSpec } from "./topology.js";
 
@@ -48,10 +48,6 @@ export interface AmqpQueueDescription extends AmqpQueueSpec, AmqpQueuePlace, Amq
 
 /** Whether every virtual host has the exchange. Clients cannot declare such names. */
 export const isBuiltIn = ({ name }: { readonly name: string }): boolean => name === "" || name.startsWith("amq.");
-
-/** Returns JSON in which the keys of every object are sorted, so that equal values have equal texts. */
-export const sortedJson = (value: unknown): string =>
-  JSON.stringify(value, (_, part: unknown) => (isJsonObject(part) ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1))) : part));
 
 /** Returns a text for people that identifies a binding in its virtual host. It ignores the widths of numbers and the order of arguments. */
 export function bindingName({ source, destination, destinationType, routingKey, arguments: table }: BindingSpec): string {

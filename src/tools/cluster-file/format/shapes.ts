@@ -1,11 +1,12 @@
 /** The kinds of values in a cluster file. A shape reads, writes and describes its value, so validation, export and JSON Schema have one source. */
+
 import { isUtf8 } from "node:buffer";
 import { shown } from "../../../base/shown.js";
+import { sortedJson } from "../../../base/sorted-json.js";
 import { formatBytes, formatDuration } from "../../../base/text/exact-units.js";
 import { durationAmbiguity, numberAmbiguity, parseBytes, parseCount, parseDuration } from "../../../base/text/parse-units.js";
 import { suggest } from "../../../base/text/suggest.js";
 import { describeBounds, isWithin, type NumberBounds } from "../../../base/topics/number-bounds.js";
-import { sortedJson } from "../../../protocols/amqp/model/descriptions.js";
 import { LineError, type Problem, type Tree } from "./yaml-tree.js";
 
 export interface Shape<Value> {

@@ -1,10 +1,11 @@
 /** Users, access rules and quotas. The checks are those of the brokers. */
+
 import { resolve } from "node:path";
 import { passwordField, quotaField, rolesField, ruleField, storedName } from "../../../api/security/access-fields.js";
 import { type AccessRule, allows, OPERATIONS, principalsOf, RESOURCES } from "../../../base/access/access.js";
 import { checkRuleNamesAtLevel } from "../../../base/access/rule-names.js";
 import { SECURITY_LEVEL } from "../../../base/feature-level.js";
-import { ifGiven } from "../../../cli/options/topic-settings.js";
+import { ifGiven } from "../../../base/if-given.js";
 import { plaintextError } from "../../../client/options/security-options.js";
 import { unicodeText } from "../../../server/config/read-file.js";
 import { readSmallFile } from "../../../server/config/yaml-file.js";

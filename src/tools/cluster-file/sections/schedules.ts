@@ -1,11 +1,11 @@
 import { JOB_FEATURES_LEVEL, QUEUES_LEVEL } from "../../../base/feature-level.js";
+import { ifGiven } from "../../../base/if-given.js";
 import { queueLimits } from "../../../base/limits.js";
 import { checkScheduleName, checkTopicName } from "../../../base/names.js";
 import { checkRecurrence } from "../../../base/queues/recurrence.js";
 import { MISSED_OCCURRENCES, SCHEDULE_OVERLAPS, SCHEDULE_RULES } from "../../../base/queues/schedule-rules.js";
 import { jobFeaturesNotEnabled } from "../../../base/refusals.js";
 import { systemClock } from "../../../base/system-ports.js";
-import { ifGiven } from "../../../cli/options/topic-settings.js";
 import type { ScheduleDescription } from "../../../client/index.js";
 import { writeRequest } from "../../../client/produce/send-options.js";
 import { unconverted } from "../../../client/request/reply-topic.js";

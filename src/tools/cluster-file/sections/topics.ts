@@ -1,5 +1,6 @@
 import { QuireError } from "../../../base/errors.js";
 import { KAFKA_CONFIGS_LEVEL } from "../../../base/feature-level.js";
+import { ifGiven } from "../../../base/if-given.js";
 import { limits } from "../../../base/limits.js";
 import { checkTopicName } from "../../../base/names.js";
 import { checkOwnedTopicChange } from "../../../base/queues/served-queue-guards.js";
@@ -10,7 +11,6 @@ import { checkQuorum, majority } from "../../../base/topics/quorum-settings.js";
 import { checkSchemasChange, SCHEMAS_TOPIC } from "../../../base/topics/schemas-topic.js";
 import { turnsTieringOn } from "../../../base/topics/tiering.js";
 import { TIMESTAMP_TYPES } from "../../../base/topics/timestamp-type.js";
-import { ifGiven } from "../../../cli/options/topic-settings.js";
 import type { TopicDescription, TopicSettings, UpdateTopicOptions } from "../../../client/index.js";
 import { forEachLimited } from "../../backup/for-each-limited.js";
 import { choice, count, differencesOf, duration, flag, record, type Shape, size, table, text, type ValueOf } from "../format/shapes.js";

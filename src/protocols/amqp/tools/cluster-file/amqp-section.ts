@@ -1,7 +1,7 @@
 /** The virtual hosts, policies, exchanges, queues and bindings of AMQP. */
 
 import { AMQP_LEVEL, AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
-import { ifGiven } from "../../../../cli/options/topic-settings.js";
+import { ifGiven } from "../../../../base/if-given.js";
 import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.js";
 import { anyJson, choice, count, differencesOf, flag, record, table, text, type ValueOf } from "../../../../tools/cluster-file/format/shapes.js";
 import { amqpObjects, queueGroups } from "../../../../tools/cluster-file/sections/queue-groups.js";
