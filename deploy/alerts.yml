@@ -459,7 +459,7 @@ groups:
           severity: warning
         annotations:
           summary: An MQTT coordinator is {{ $value | humanizePercentage }} full
-          cause: There are too many sessions, subscriptions or wills, often because clients choose a new id for each lasting session.
+          cause: There are too many sessions, subscriptions or wills, often because clients choose a new id for each persistent session.
           effect: A full coordinator refuses new sessions and subscriptions.
           first_step: Delete unused sessions, which `quire mqtt clients --state offline` lists, and lower `mqtt.sessionExpiryMsMax`.
 

@@ -80,7 +80,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
 
     "mqtt-publish-1": { title: "100 MQTT publishers that await each 100 B message with QoS 1, no subscriber", ...mqttPublish(1) },
     "mqtt-publish-20": { title: "Like mqtt-publish-1, with 20 messages in flight each", ...mqttPublish(20) },
-    "mqtt-qos-1": { title: "Like mqtt-publish-20, with a subscriber for each publisher, and lasting sessions", ...mqttPairs(1) },
+    "mqtt-qos-1": { title: "Like mqtt-publish-20, with a subscriber for each publisher, and persistent sessions", ...mqttPairs(1) },
     "mqtt-qos-2": { title: "Like mqtt-qos-1, with QoS 2", ...mqttPairs(2) },
     "mqtt-fan-out": { title: "One publisher and 1,000 subscribers on one broker, QoS 0; each delivery counts", ...mqttFanOut },
     "mqtt-idle": { title: "Idle MQTT connections with a subscription each on one broker (default: 14,000)", ...mqttIdle },

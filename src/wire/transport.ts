@@ -56,11 +56,11 @@ export interface RpcServer extends Pick<Server, "addService" | "bindAsync" | "tr
   readonly connections: number;
   /** Sets the function that receives each new connection, before its first call. */
   onConnection(accepted: (connection: ServerConnection) => void): void;
-  /** Calls `closed` when the connection from `address`, the peer of a call, is closed. Absent if the network has no lasting connections. */
+  /** Calls `closed` when the connection from `address`, the peer of a call, is closed. Absent if the network has no long-lived connections. */
   whenDisconnected?(address: string, closed: () => void): void;
   /**
    * Pings the connection from `address`, unless a ping is unanswered. Returns the number of bytes that it has received, or undefined for an unknown
-   * connection. Any byte shows that the client lives, and on a busy connection the answer waits behind many. Absent if the network has no lasting connections.
+   * connection. Any byte shows that the client lives, and on a busy connection the answer waits behind many. Absent if the network has no long-lived connections.
    */
   ping?(address: string): number | undefined;
   /** Exempts the connection from `address` from the limit on connections without a login. */

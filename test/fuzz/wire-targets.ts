@@ -8,7 +8,7 @@ import { Compression } from "../../src/base/records/record-batch.js";
 import { walkRecords } from "../../src/base/records/records-walk.js";
 import { checkBatch } from "../../src/core/broker/write/check-batch.js";
 import { completenessReportCodec, completenessRequestCodec } from "../../src/core/links/completeness-codec.js";
-import { decodePeerMessage, encodePeerMessage, parcelsOf } from "../../src/core/links/peer-message-codec.js";
+import { decodePeerMessage, encodePeerMessage, partsOf } from "../../src/core/links/peer-message-codec.js";
 import { SnapshotAssembler } from "../../src/core/links/snapshot-assembler.js";
 import { recordCodec } from "../../src/node/record-codec.js";
 import { readBatch, readStatus, writeBatch, writeStatusFields } from "../../src/wire/codecs/batch-codec.js";
@@ -103,7 +103,7 @@ function readPortableLz4(bytes: Buffer): Buffer {
 function peerMessages(): Buffer[] {
   const hello = { protocolVersion: 1, clusterId: "cluster", nodeId: 1, incarnation: "first", toNodeId: 2, peerAddress: "host:1", featureLevel: 5 };
   const leaderships = { full: true, leaderships: [{ replicaSetId: replicaSetId(1), term: term(2), leads: true }] };
-  const envelopes = [...samples(envelope), snapshotEnvelope(40)].map((each) => ({ parcels: parcelsOf(each) }));
+  const envelopes = [...samples(envelope), snapshotEnvelope(40)].map((each) => ({ envelopes: partsOf(each) }));
   return [...envelopes, { hello, leaderships, diskRoom: "low", wallMs: 1, notes: ["note"] } as const].map(encodePeerMessage);
 }
 

@@ -4,7 +4,7 @@ import type { Program } from "../support/outside-clients/program.js";
 const UNACKNOWLEDGED_MAX = 8;
 
 /**
- * Starts a client with a lasting session, which reconnects and repeats packets as its library does. A publisher sends each line of its input. A client prints:
+ * Starts a client with a persistent session, which reconnects and repeats packets as its library does. A publisher sends each line of its input. A client prints:
  *
  * - `connected` for each connection, and `subscribed` for SUBACK;
  * - `acked` for each message that has its PUBACK or PUBCOMP;

@@ -28,7 +28,7 @@ const TOKEN_BYTES = 50;
 const OPEN_MS = 30_000;
 const LEASE_REMEDY = "use a longer lease_ms";
 
-class Outbox {
+class PendingJobsResponse {
   readonly jobs: Init<JobMessage>[] = [];
   readonly lostTokens: string[] = [];
   readonly cancelledTokens: string[] = [];
@@ -50,8 +50,8 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
   /** The jobs for which the client owes a result, including lost ones, whose handlers may still run. */
   readonly #tokens = new Set<string>();
   #settling = 0;
-  #outbox: Outbox | undefined;
-  #outboxBytes = 0;
+  #pending: PendingJobsResponse | undefined;
+  #pendingBytes = 0;
   #ending: "leave" | "halfClose" | undefined;
   #wasCongested = false;
 
@@ -218,23 +218,23 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
   }
 
   /** Returns the next message, to which the caller adds an item of about `bytes`. */
-  #add(bytes: number): Outbox {
-    if (this.#outboxBytes >= MESSAGE_BYTES) this.#flush();
-    this.#outboxBytes += bytes;
-    if (this.#outbox !== undefined) return this.#outbox;
-    this.#outbox = new Outbox();
+  #add(bytes: number): PendingJobsResponse {
+    if (this.#pendingBytes >= MESSAGE_BYTES) this.#flush();
+    this.#pendingBytes += bytes;
+    if (this.#pending !== undefined) return this.#pending;
+    this.#pending = new PendingJobsResponse();
     // Not `queueMicrotask`, which the fake timers of Jest replace, also for a test cluster.
     void Promise.resolve().then(() => this.#flush());
-    return this.#outbox;
+    return this.#pending;
   }
 
   #flush(): void {
-    const outbox = this.#outbox;
-    if (outbox === undefined) return;
-    const bytes = this.#outboxBytes;
-    this.#outbox = undefined;
-    this.#outboxBytes = 0;
-    this.#stream.write(outbox, TOKEN_BYTES + bytes);
+    const pending = this.#pending;
+    if (pending === undefined) return;
+    const bytes = this.#pendingBytes;
+    this.#pending = undefined;
+    this.#pendingBytes = 0;
+    this.#stream.write(pending, TOKEN_BYTES + bytes);
     this.#wasCongested ||= this.isCongested;
   }
 }

@@ -27,7 +27,7 @@ const OFFSETS_PER_MESSAGE = 100_000;
 const OFFSET_BYTES = 10;
 const ITEM_BYTES = 40;
 
-class Outbox {
+class PendingWorkResponse {
   readonly reminders: LeasedOffsets[] = [];
   readonly leases: LeaseDelivery[] = [];
   readonly lost: LeasedOffsets[] = [];
@@ -52,8 +52,8 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
   #reservedBytes = 0;
   /** The ping that is not answered yet, or 0. */
   #ping = 0;
-  #outbox: Outbox | undefined;
-  #outboxBytes = 0;
+  #pending: PendingWorkResponse | undefined;
+  #pendingBytes = 0;
   /** The highest waiting priority, as it is and as the worker knows it. -1 for none. */
   #waiting = -1;
   #toldWaiting = -1;
@@ -67,7 +67,7 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
   }
 
   get room(): number {
-    const isWritable = this.#stream.writable && this.#reservedBytes + this.#outboxBytes < WAITING_BYTES_MAX;
+    const isWritable = this.#stream.writable && this.#reservedBytes + this.#pendingBytes < WAITING_BYTES_MAX;
     const room = isWritable ? Math.max(0, this.#creditTotal - this.#used) : 0;
     const { outflow } = this.#stream;
     if (room === 0 || outflow === undefined) return room;
@@ -208,26 +208,26 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
   }
 
   /** Returns the next message, to which the caller adds an item of about `bytes`. */
-  #add(bytes: number): Outbox {
-    if (this.#outboxBytes >= MESSAGE_BYTES) this.#flush();
-    this.#outboxBytes += ITEM_BYTES + bytes;
-    if (this.#outbox !== undefined) return this.#outbox;
-    this.#outbox = new Outbox();
+  #add(bytes: number): PendingWorkResponse {
+    if (this.#pendingBytes >= MESSAGE_BYTES) this.#flush();
+    this.#pendingBytes += ITEM_BYTES + bytes;
+    if (this.#pending !== undefined) return this.#pending;
+    this.#pending = new PendingWorkResponse();
     // Before the event loop goes on, because a job that waits for the next turn is later by a whole turn.
     // Not `queueMicrotask`, which the fake timers of Jest replace, also for a test cluster.
     void Promise.resolve().then(() => this.#flush());
-    return this.#outbox;
+    return this.#pending;
   }
 
   #flush(): void {
-    const outbox = this.#outbox;
-    if (outbox === undefined) return;
-    const bytes = this.#outboxBytes;
-    this.#outbox = undefined;
-    this.#outboxBytes = 0;
+    const pending = this.#pending;
+    if (pending === undefined) return;
+    const bytes = this.#pendingBytes;
+    this.#pending = undefined;
+    this.#pendingBytes = 0;
     this.#toldWaiting = this.#waiting;
-    outbox.waitingPriority = this.#waiting < 0 ? undefined : this.#waiting;
-    this.#stream.write(outbox, bytes);
+    pending.waitingPriority = this.#waiting < 0 ? undefined : this.#waiting;
+    this.#stream.write(pending, bytes);
   }
 }
 

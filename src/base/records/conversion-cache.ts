@@ -13,7 +13,7 @@ export class ConversionCache<Converted> {
   readonly #bytesMax: number;
   readonly #bytesOf: (converted: Converted) => number;
   readonly #entries = new Map<string, Converted>();
-  /** A lasting iterator, because V8 searches the first entry of a map among all that were deleted. */
+  /** A long-lived iterator, because V8 searches the first entry of a map among all that were deleted. */
   readonly #oldest = this.#entries.entries();
   readonly #unfinished = new Map<string, Promise<Converted>>();
   readonly #lanes: Promise<unknown>[] = new Array(RUNNING_MAX).fill(Promise.resolve());

@@ -11,13 +11,21 @@ import { fromGrpcError } from "../../wire/status.js";
 import type { Channel, Dial } from "../../wire/transport.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
 import { frameOf } from "./envelope-codec.js";
-import { decodePeerMessage, encodePeerMessage, encodePeerMessageInParts, type Hello, type Parcel, PROTOCOL_VERSION, parcelsOf } from "./peer-message-codec.js";
-import { PeerOutbox } from "./peer-outbox.js";
+import {
+  decodePeerMessage,
+  type EnvelopePart,
+  encodePeerMessage,
+  encodePeerMessageInParts,
+  type Hello,
+  PROTOCOL_VERSION,
+  partsOf,
+} from "./peer-message-codec.js";
+import { PeerSendQueue } from "./peer-send-queue.js";
 import { peerService, type StreamKind } from "./peer-service.js";
 import type { PeerTiming } from "./peer-timing.js";
 import { PieceQueue } from "./piece-queue.js";
 
-const OUTBOX_BYTES_MAX: Readonly<Record<StreamKind, number>> = { bulk: 32 * MIB, control: 4 * MIB };
+const SEND_QUEUE_BYTES_MAX: Readonly<Record<StreamKind, number>> = { bulk: 32 * MIB, control: 4 * MIB };
 /** The maximum number of unanswered heartbeats. More of them would only fill the connection until the timeout. */
 const UNANSWERED_HEARTBEATS_MAX = 32;
 const HEARTBEAT = Buffer.alloc(0);
@@ -47,7 +55,7 @@ export interface OutgoingStreamEvents {
 
 /** A stream to a peer, with a connection of its own. The constructor opens both. */
 export class OutgoingStream {
-  readonly outbox: PeerOutbox;
+  readonly sendQueue: PeerSendQueue;
   readonly #pieces = new PieceQueue();
   readonly #options: OutgoingStreamOptions;
   readonly #events: OutgoingStreamEvents;
@@ -84,7 +92,7 @@ export class OutgoingStream {
     this.#call.on("data", (bytes: Buffer) => this.#received(bytes));
     this.#call.on("error", (error) => this.fail(fromGrpcError(error)));
     this.#call.on("end", () => this.fail(new QuireError("BROKER_UNREACHABLE", "the peer ended the stream")));
-    this.outbox = new PeerOutbox(OUTBOX_BYTES_MAX[options.kind], (message, taken) =>
+    this.sendQueue = new PeerSendQueue(SEND_QUEUE_BYTES_MAX[options.kind], (message, taken) =>
       this.#write(message, () => {
         taken();
         this.#sendPieces();
@@ -104,7 +112,7 @@ export class OutgoingStream {
     return this.#hasTimedOut;
   }
 
-  /** The size of the large appends that wait. `outbox.bytes` does not include it. */
+  /** The size of the large appends that wait. `sendQueue.bytes` does not include it. */
   get largeBytes(): number {
     return this.#pieces.bytes;
   }
@@ -114,23 +122,23 @@ export class OutgoingStream {
     const { message } = envelope;
     const first = message.kind === "append" ? message.entries[0] : undefined;
     const isCut = first !== undefined && isLarge(frameOf(first.payload).body.length) && (this.#peer?.featureLevel ?? 0) >= LARGE_RECORDS_LEVEL;
-    return isCut ? this.#pieces.push(parcelsOf(envelope)[0] as Parcel, this.outbox.pushedBytes) : this.outbox.push(envelope);
+    return isCut ? this.#pieces.push(partsOf(envelope)[0] as EnvelopePart, this.sendQueue.pushedBytes) : this.sendQueue.push(envelope);
   }
 
   flush(): void {
-    this.outbox.flush();
+    this.sendQueue.flush();
     this.#sendPieces();
   }
 
   /** Drops the queued envelopes. */
   clear(): void {
-    this.outbox.clear();
+    this.sendQueue.clear();
     this.#pieces.clear();
   }
 
   /** See `Peers.trackTransit`. */
   trackTransit(withLarge: boolean): () => boolean {
-    const bytes = this.outbox.pushedBytes;
+    const bytes = this.sendQueue.pushedBytes;
     const pieceBytes = withLarge ? this.#pieces.pushedBytes : 0;
     const { clock, timing } = this.#options;
     let arrivedMs: number | undefined;
@@ -201,7 +209,7 @@ export class OutgoingStream {
 
   #sendHeartbeat(nowMs: number): void {
     if (this.#heartbeats.length === 0) this.#answeredMs = nowMs;
-    this.#heartbeats.push({ bytes: this.outbox.dequeuedBytes, pieceBytes: this.#pieces.dequeuedBytes });
+    this.#heartbeats.push({ bytes: this.sendQueue.dequeuedBytes, pieceBytes: this.#pieces.dequeuedBytes });
     this.#isConfirmationWanted = false;
     this.#heartbeatTicks = 0;
     this.#write(HEARTBEAT, () => {});
@@ -210,7 +218,7 @@ export class OutgoingStream {
   /** A heartbeat follows each piece. Its answer makes room for another piece, and shows that a slow connection works. */
   #sendPieces(): void {
     while (this.#heartbeats.length < UNANSWERED_HEARTBEATS_MAX) {
-      const piece = this.#pieces.take(this.outbox.dequeuedBytes);
+      const piece = this.#pieces.take(this.sendQueue.dequeuedBytes);
       if (piece === undefined) return;
       this.#write(encodePeerMessageInParts({ piece }), () => {});
       this.#sendHeartbeat(this.#options.clock.monotonicMs());

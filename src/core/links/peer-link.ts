@@ -105,7 +105,7 @@ export class PeerLink {
   }
 
   get queuedBytes(): number {
-    return this.#dialers.bulk.open?.outbox.bytes ?? 0;
+    return this.#dialers.bulk.open?.sendQueue.bytes ?? 0;
   }
 
   get queuedLargeBytes(): number {
@@ -149,7 +149,7 @@ export class PeerLink {
 
   /** Queues a note for the peer. Returns false if the link is not up or too many notes wait. */
   sendNote(note: string): boolean {
-    if (this.#state !== "up" || this.#dialers.control.open?.outbox.pushNote(note) !== true) return false;
+    if (this.#state !== "up" || this.#dialers.control.open?.sendQueue.pushNote(note) !== true) return false;
     this.#flushSoon();
     return true;
   }
@@ -157,18 +157,18 @@ export class PeerLink {
   announce(leaderships: readonly Leadership[]): void {
     const control = this.#dialers.control.open;
     if (control === undefined || leaderships.length === 0) return;
-    control.outbox.pushLeaderships({ full: false, leaderships });
+    control.sendQueue.pushLeaderships({ full: false, leaderships });
     this.#flushSoon();
   }
 
   announceDiskRoom(): void {
-    this.#dialers.control.open?.outbox.pushStatus({ diskRoom: this.#options.diskRoom() });
+    this.#dialers.control.open?.sendQueue.pushStatus({ diskRoom: this.#options.diskRoom() });
     this.#flushSoon();
   }
 
   /** Sends the time of this broker's clock. The lowest value is 1, because protobuf omits 0. */
   announceClock(): void {
-    this.#dialers.control.open?.outbox.pushStatus({ wallMs: Math.max(1, this.#options.clock.wallMs()) });
+    this.#dialers.control.open?.sendQueue.pushStatus({ wallMs: Math.max(1, this.#options.clock.wallMs()) });
     this.#flushSoon();
   }
 
@@ -319,7 +319,7 @@ export class PeerLink {
   #announceAll(): void {
     const all = this.#options.leaderships();
     for (let at = 0; at < all.length || at === 0; at += LEADERSHIPS_PER_MESSAGE) {
-      this.#dialers.control.open?.outbox.pushLeaderships({ full: at === 0, leaderships: all.slice(at, at + LEADERSHIPS_PER_MESSAGE) });
+      this.#dialers.control.open?.sendQueue.pushLeaderships({ full: at === 0, leaderships: all.slice(at, at + LEADERSHIPS_PER_MESSAGE) });
     }
     this.#flushSoon();
   }

@@ -36,12 +36,12 @@ export interface LeadershipsMessage {
   readonly leaderships: readonly Leadership[];
 }
 
-/** An envelope in the send queue, or a part of one: a large snapshot is divided into several parcels. */
-export interface Parcel {
+/** An envelope in the send queue, or a part of one: a large snapshot is divided into several parts. */
+export interface EnvelopePart {
   readonly envelope: ReplicaEnvelope;
-  /** The part of a snapshot's state that this parcel carries. */
+  /** The range of a snapshot's state that it carries. */
   readonly part: { readonly offset: number; readonly bytes: number };
-  /** The approximate size of the parcel in a message. */
+  /** The approximate size of the part in a message. */
   readonly bytes: number;
 }
 
@@ -54,7 +54,7 @@ export interface Piece {
 
 export interface OutgoingMessage {
   readonly hello?: Hello;
-  readonly parcels?: readonly Parcel[];
+  readonly envelopes?: readonly EnvelopePart[];
   readonly piece?: Piece;
   readonly leaderships?: LeadershipsMessage;
   readonly diskRoom?: DiskRoom;
@@ -81,8 +81,8 @@ const SNAPSHOT_WHOLE_BYTES_MAX = limits.peerMessageBytes / 2;
 const SNAPSHOT_PART_BYTES = MIB;
 const WHOLE = { offset: 0, bytes: 0 };
 
-/** Divides an envelope into parcels. Only a large snapshot needs more than one. */
-export function parcelsOf(envelope: ReplicaEnvelope): Parcel[] {
+/** Divides an envelope into parts. Only a large snapshot needs more than one. */
+export function partsOf(envelope: ReplicaEnvelope): EnvelopePart[] {
   const { message } = envelope;
   if (message.kind === "append") {
     let bytes = ENVELOPE_BYTES;
@@ -92,12 +92,12 @@ export function parcelsOf(envelope: ReplicaEnvelope): Parcel[] {
   if (message.kind !== "snapshot" || !("state" in message.state)) return [{ envelope, part: WHOLE, bytes: ENVELOPE_BYTES }];
   const total = message.state.state.length;
   const partBytes = total <= SNAPSHOT_WHOLE_BYTES_MAX ? total : SNAPSHOT_PART_BYTES;
-  const parcels: Parcel[] = [];
+  const envelopes: EnvelopePart[] = [];
   for (let offset = 0; offset < total || offset === 0; offset += Math.max(1, partBytes)) {
     const bytes = Math.min(partBytes, total - offset);
-    parcels.push({ envelope, part: { offset, bytes }, bytes: bytes + 4 * ENVELOPE_BYTES });
+    envelopes.push({ envelope, part: { offset, bytes }, bytes: bytes + 4 * ENVELOPE_BYTES });
   }
-  return parcels;
+  return envelopes;
 }
 
 const Message = {
@@ -144,9 +144,9 @@ function writeMessage(sink: Sink, message: OutgoingMessage): void {
     sink.integer(HelloField.featureLevel, message.hello.featureLevel);
     sink.end();
   }
-  for (const parcel of message.parcels ?? []) {
+  for (const item of message.envelopes ?? []) {
     sink.begin(Message.envelopes);
-    writeEnvelope(sink, parcel.envelope, parcel.part);
+    writeEnvelope(sink, item.envelope, item.part);
     sink.end();
   }
   if (message.piece !== undefined) writePiece(sink, message.piece);

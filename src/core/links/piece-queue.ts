@@ -1,7 +1,7 @@
 import { Fifo } from "../../base/algorithms/fifo.js";
 import { KIB, MIB } from "../../base/limits.js";
 import { MessageParts, PREFIX_BYTES, type Serialized } from "../../wire/protobuf/message-parts.js";
-import { encodePeerMessageInParts, type Parcel, type Piece } from "./peer-message-codec.js";
+import { type EnvelopePart, encodePeerMessageInParts, type Piece } from "./peer-message-codec.js";
 
 const PIECE_BYTES = 256 * KIB;
 /** The size of the pieces whose arrival is not confirmed. An entry of another replica set waits behind at most this much, however much the sockets buffer. */
@@ -29,11 +29,11 @@ export class PieceQueue {
   /**
    * Returns false if the queue is full.
    *
-   * @param after the position in the stream's outbox that the append must not overtake, because a follower would reject it without the entries before it
+   * @param after the position in the stream's send queue that the append must not overtake, because a follower would reject it without the entries before it
    */
-  push(parcel: Parcel, after: number): boolean {
+  push(item: EnvelopePart, after: number): boolean {
     if (this.bytes >= QUEUED_BYTES_MAX) return false;
-    const message = encodePeerMessageInParts({ parcels: [parcel] });
+    const message = encodePeerMessageInParts({ envelopes: [item] });
     let offset = 0;
     for (const part of partsOf(message)) {
       for (let at = 0; at < part.length; at += PIECE_BYTES) {
@@ -46,10 +46,10 @@ export class PieceQueue {
     return true;
   }
 
-  /** Returns the next piece, if the window has room and the outbox has reached its position. */
-  take(outboxPosition: number): Piece | undefined {
+  /** Returns the next piece, if the window has room and the send queue has reached its position. */
+  take(queuePosition: number): Piece | undefined {
     const next = this.#waiting.at(0);
-    if (next === undefined || next.after > outboxPosition || this.dequeuedBytes - this.confirmedBytes >= WINDOW_BYTES) return undefined;
+    if (next === undefined || next.after > queuePosition || this.dequeuedBytes - this.confirmedBytes >= WINDOW_BYTES) return undefined;
     this.#waiting.shift();
     this.dequeuedBytes += next.piece.data.length;
     return next.piece;

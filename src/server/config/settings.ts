@@ -102,7 +102,7 @@ export const settings = {
       default: 100_000,
       min: 1,
       max: mqttLimits.queuedPerBroker,
-      doc: "Maximum number of messages that wait in memory for a slow MQTT client. The backlog of a lasting session does not count.",
+      doc: "Maximum number of messages that wait in memory for a slow MQTT client. The backlog of a persistent session does not count.",
     }),
     "mqtt.strictMessages": yesOrNo({ default: true, doc: "Whether MQTT keeps control characters from subscribers, and obeys or refuses job options." }),
     "mqtt.emojiNames": yesOrNo({ default: true, doc: "Whether MQTT 3.1.1 subscribers get names with emoji or other characters from U+FDD0 on." }),
@@ -122,7 +122,7 @@ export const settings = {
       default: 30 * DAY_MS,
       min: 0,
       max: 3_650 * DAY_MS,
-      doc: "Longest time for which an MQTT session outlives its connection. Lasting sessions of MQTT 3.1.1 get this time.",
+      doc: "Longest time for which an MQTT session outlives its connection. Persistent sessions of MQTT 3.1.1 get this time.",
     }),
     "mqtt.keepAliveMsMax": duration({
       default: 0,

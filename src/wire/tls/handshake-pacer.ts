@@ -9,7 +9,7 @@ const SHARE = 0.2;
 const BURST_MS = 50;
 /** A longer start was interrupted, for example by a garbage collection. The waiting connections must not pay for that. */
 const COST_MS_MAX = 5;
-/** A longer queue starts its newest handshake. Under lasting overload, the oldest clients are about to give up, and all work for them would be lost. */
+/** A longer queue starts its newest handshake. Under sustained overload, the oldest clients are about to give up, and all work for them would be lost. */
 const IN_ORDER_MAX = 1_000;
 
 /**

@@ -8,7 +8,7 @@ import { logIndex, nodeId, replicaId, replicaSetId, term } from "../../../src/ba
 import { limits, MIB } from "../../../src/base/limits.js";
 import { completenessReportCodec } from "../../../src/core/links/completeness-codec.js";
 import type { SnapshotPart } from "../../../src/core/links/envelope-codec.js";
-import { decodePeerMessage, encodePeerMessage, parcelsOf } from "../../../src/core/links/peer-message-codec.js";
+import { decodePeerMessage, encodePeerMessage, partsOf } from "../../../src/core/links/peer-message-codec.js";
 import { SnapshotAssembler } from "../../../src/core/links/snapshot-assembler.js";
 import type { ReplicaEnvelope } from "../../../src/core/replica/replica-ports.js";
 import { MalformedError } from "../../../src/wire/protobuf/proto-reader.js";
@@ -21,7 +21,7 @@ const control = definitions["Control"] as MethodDefinition<object, object>;
 /** Decodes the bytes and encodes them again, with generated code. */
 const rewritten = (bytes: Buffer): Buffer => control.requestSerialize(control.requestDeserialize(bytes));
 
-const encodeAll = (envelopes: readonly ReplicaEnvelope[]): Buffer => encodePeerMessage({ parcels: envelopes.flatMap(parcelsOf) });
+const encodeAll = (envelopes: readonly ReplicaEnvelope[]): Buffer => encodePeerMessage({ envelopes: envelopes.flatMap(partsOf) });
 
 const hello = record({
   protocolVersion: fc.nat(),
@@ -162,11 +162,11 @@ test("a snapshot larger than half a message is sent in parts of 1 MiB, and every
     [half + 1, half / MIB + 1],
   ] as const) {
     const original = snapshotEnvelope(stateBytes);
-    const parcels = parcelsOf(original);
-    assert.equal(parcels.length, parts);
+    const envelopes = partsOf(original);
+    assert.equal(envelopes.length, parts);
     const assembler = new SnapshotAssembler();
-    const received = parcels.map((parcel) => {
-      const [part] = decodePeerMessage(encodePeerMessage({ parcels: [parcel] })).envelopes;
+    const received = envelopes.map((item) => {
+      const [part] = decodePeerMessage(encodePeerMessage({ envelopes: [item] })).envelopes;
       return assembler.accept(part as SnapshotPart);
     });
     assert.deepEqual(received.slice(0, -1), Array(parts - 1).fill(undefined));
@@ -176,7 +176,7 @@ test("a snapshot larger than half a message is sent in parts of 1 MiB, and every
 
 test("a newer snapshot of a replica set replaces an unfinished one, and parts in the wrong order are refused", () => {
   const parts = (set: number) =>
-    parcelsOf(snapshotEnvelope(5 * MIB, set)).map((parcel) => decodePeerMessage(encodePeerMessage({ parcels: [parcel] })).envelopes[0] as SnapshotPart);
+    partsOf(snapshotEnvelope(5 * MIB, set)).map((item) => decodePeerMessage(encodePeerMessage({ envelopes: [item] })).envelopes[0] as SnapshotPart);
   const [first, second, third] = parts(7) as [SnapshotPart, SnapshotPart, SnapshotPart];
   const assembler = new SnapshotAssembler();
   for (const part of [first, second, first, second]) assert.equal(assembler.accept(part), undefined);

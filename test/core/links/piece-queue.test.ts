@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits, MIB } from "../../../src/base/limits.js";
-import { decodePeerMessage, encodePeerMessage, type Parcel, type Piece, parcelsOf } from "../../../src/core/links/peer-message-codec.js";
+import { decodePeerMessage, type EnvelopePart, encodePeerMessage, type Piece, partsOf } from "../../../src/core/links/peer-message-codec.js";
 import { PieceAssembler } from "../../../src/core/links/piece-assembler.js";
 import { PieceQueue } from "../../../src/core/links/piece-queue.js";
 import { MalformedError } from "../../../src/wire/protobuf/proto-reader.js";
 import { appendEnvelope } from "./peer-arbitraries.js";
 
-const parcel = parcelsOf(appendEnvelope(3 * MIB, 1))[0] as Parcel;
+const item = partsOf(appendEnvelope(3 * MIB, 1))[0] as EnvelopePart;
 
-function takeAll(queue: PieceQueue, outboxPosition = 0): Piece[] {
+function takeAll(queue: PieceQueue, queuePosition = 0): Piece[] {
   const pieces: Piece[] = [];
-  for (let piece = queue.take(outboxPosition); piece !== undefined; piece = queue.take(outboxPosition)) pieces.push(piece);
+  for (let piece = queue.take(queuePosition); piece !== undefined; piece = queue.take(queuePosition)) pieces.push(piece);
   return pieces;
 }
 
 test("pieces wait for earlier envelopes, and about a megabyte of them is unconfirmed", () => {
   const queue = new PieceQueue();
-  queue.push(parcel, 100);
+  queue.push(item, 100);
   assert.equal(takeAll(queue, 99).length, 0);
   takeAll(queue, 100);
   assert.equal(Math.round(queue.dequeuedBytes / MIB), 1);
@@ -30,15 +30,15 @@ test("the pieces of an append become the same message again, also after an appen
     queue.confirmedBytes = queue.dequeuedBytes;
     return takeAll(queue).flatMap((piece) => assembler.accept(decodePeerMessage(encodePeerMessage({ piece })).piece as Piece) ?? []);
   };
-  queue.push(parcel, 0);
+  queue.push(item, 0);
   deliver();
   queue.clear();
-  queue.push(parcel, 0);
+  queue.push(item, 0);
 
   const messages = [deliver(), deliver(), deliver(), deliver()].flat();
 
   assert.deepEqual(
-    messages.map((message) => message.equals(encodePeerMessage({ parcels: [parcel] }))),
+    messages.map((message) => message.equals(encodePeerMessage({ envelopes: [item] }))),
     [true],
   );
 });

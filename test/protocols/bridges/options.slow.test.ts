@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { text } from "../../../src/client/index.js";
-import { lasting } from "../../support/mqtt/mqtt-scenario.js";
+import { persistent } from "../../support/mqtt/mqtt-scenario.js";
 import { until } from "../../support/until.js";
 import { FiveClients, type Receive } from "./five-clients.js";
 
@@ -35,7 +35,7 @@ test("delay, expiry and priority hold where the manual says so", async () => {
   const channel = await clients.rabbit.createChannel();
   const { queue: temporary } = await channel.assertQueue("", { exclusive: true, maxPriority: 9 });
   await channel.bindQueue(temporary, topic, "");
-  const away = await clients.cluster.raw(1, lasting("away"));
+  const away = await clients.cluster.raw(1, persistent("away"));
   await away.subscribe("device/#");
   await away.disconnect();
 
@@ -63,7 +63,7 @@ test("delay, expiry and priority hold where the manual says so", async () => {
     await assert.rejects(records.send("", { ...compressible, delayMs }), /would ignore the delay/);
     toDevices.push(`expired ${compression}`);
   }
-  const exact = await clients.cluster.raw(1, lasting("exact"));
+  const exact = await clients.cluster.raw(1, persistent("exact"));
   await exact.publish("device/outbox", "expired outbox", { qos: 2, retain: true, properties: { messageExpiryInterval: 1 } });
   await channel.assertQueue("device/stream", { arguments: { "x-queue-type": "stream", "x-quire-topic": topic } });
   const confirming = await clients.rabbit.createConfirmChannel();
@@ -80,7 +80,7 @@ test("delay, expiry and priority hold where the manual says so", async () => {
     "Temporary AMQP queue": (receive) => clients.consumeAmqp(temporary, receive),
     "Retained MQTT message": (receive) => clients.subscribe("device/#", receive),
     "MQTT subscriber": async (receive, isDone) => {
-      const back = await clients.cluster.raw(1, lasting("away"));
+      const back = await clients.cluster.raw(1, persistent("away"));
       while (!isDone()) receive((await back.receive()).payload);
     },
   };

@@ -3,7 +3,7 @@ import { type Mutant, mutantsOf } from "./mutant.js";
 const mutant = mutantsOf("amqp");
 
 export const amqpMutants: readonly Mutant[] = [
-  mutant("a message is confirmed when its first queue has it", ["protocols/amqp/listener/channel/outbox.js", "open: routed.queues.length", "open: 1"]),
+  mutant("a message is confirmed when its first queue has it", ["protocols/amqp/listener/channel/publish-batcher.js", "open: routed.queues.length", "open: 1"]),
   mutant("a new leader does not flag the messages that its predecessor may have sent", [
     "core/broker/queues/consumers/send-horizon.js",
     "Number(offset < (this.#doubtfulBefore[priority] ?? 0))",

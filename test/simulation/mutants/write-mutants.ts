@@ -16,7 +16,7 @@ const VERDICT = "server/routing/streams/write/verdict.js";
 const SEND = "api/send-stream.js";
 
 export const writeMutants: readonly Mutant[] = [
-  inSlowScenario("a batch without an answer is sent again in a new epoch", VERDICT, 'error.wasSent ? "no answer" : "passing"', '"sequences"'),
+  inSlowScenario("a batch without an answer is sent again in a new epoch", VERDICT, 'error.wasSent ? "no answer" : "transient"', '"sequences"'),
   inSlowScenario("a batch on a broken stream counts as unsent", "api/relay/produce-relay.js", "!this.#unsent.has(id)", "false"),
   inSlowScenario(
     "a restarted broker has its former producer id",

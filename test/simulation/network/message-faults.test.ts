@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metadata, ServerCredentials, type UntypedServiceImplementation } from "@grpc/grpc-js";
-import { decodePeerMessage, encodePeerMessage, PROTOCOL_VERSION, parcelsOf } from "../../../src/core/links/peer-message-codec.js";
+import { decodePeerMessage, encodePeerMessage, PROTOCOL_VERSION, partsOf } from "../../../src/core/links/peer-message-codec.js";
 import { peerService } from "../../../src/core/links/peer-service.js";
 import { type MessageRates, noMessageFaults } from "../../../src/testing/network/message-faults.js";
 import { heartbeatEnvelope } from "../../core/links/peer-arbitraries.js";
@@ -10,7 +10,7 @@ import { TestNetwork } from "./test-network.js";
 
 const hello = { protocolVersion: PROTOCOL_VERSION, clusterId: "c", nodeId: 1, incarnation: "i", toNodeId: 2, peerAddress: "", featureLevel: 1 };
 const HELLO = encodePeerMessage({ hello });
-const numbered = (round: number): Buffer => encodePeerMessage({ parcels: parcelsOf(heartbeatEnvelope(round)) });
+const numbered = (round: number): Buffer => encodePeerMessage({ envelopes: partsOf(heartbeatEnvelope(round)) });
 const LEADERSHIPS = encodePeerMessage({ leaderships: { full: true, leaderships: [] } });
 const HEARTBEAT = Buffer.alloc(0);
 
@@ -176,7 +176,7 @@ test("dropped messages do not use up the flow-control window", async () => {
   await peers.net.pass(50);
   peers.net.network.faults.messages({ ...noMessageFaults, drop: 1_000 });
   let written = 0;
-  const large = encodePeerMessage({ parcels: Array.from({ length: 20_000 }, (_, i) => parcelsOf(heartbeatEnvelope(i))).flat() });
+  const large = encodePeerMessage({ envelopes: Array.from({ length: 20_000 }, (_, i) => partsOf(heartbeatEnvelope(i))).flat() });
   for (let i = 0; i < 40; i++) {
     call.write(large as unknown as string, () => (written += 1));
     await peers.net.pass(1);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { findState } from "../../../src/core/broker/partition/partition-state.js";
 import { mqttLimits } from "../../../src/protocols/mqtt/model/mqtt-limits.js";
 import { CoordinatorState } from "../../../src/protocols/mqtt/state/sessions/coordinator-state.js";
-import { lasting } from "../../support/mqtt/mqtt-scenario.js";
+import { persistent } from "../../support/mqtt/mqtt-scenario.js";
 import { connectPacket } from "../../support/mqtt/raw-client.js";
 import { ALL_NAMES } from "../run/mqtt/device.js";
 import type { SimBroker } from "../run/sim-broker.js";
@@ -38,7 +38,7 @@ testOnStage("a CONNECT that a cut-off broker passes on late leaves the newer con
   const device = stage.device("device", { subscribes });
   cutOffHost(stage);
   const late = stage.raw();
-  late.send(connectPacket({ ...lasting(device.plan.clientId), clean: true }));
+  late.send(connectPacket({ ...persistent(device.plan.clientId), clean: true }));
   await scenario.sleep(3 * SECOND_MS);
   stage.connect(device, leader);
   await stage.until(() => device.isIdle);
@@ -78,7 +78,7 @@ for (const [how, patienceMs, laterMs] of [
     scenario.network.faults.heal();
     await stage.settle();
     assert.equal(watcher.received.filter((payload) => payload === queued).length, 1);
-    assert.ok(tablesOf(stage.run.coordinator).sessions.byClientId.get(device.plan.clientId)?.isOnline, "the former host ends only its own seat");
+    assert.ok(tablesOf(stage.run.coordinator).sessions.byClientId.get(device.plan.clientId)?.isOnline, "the former host ends only its own connection");
   });
 }
 
@@ -149,7 +149,7 @@ testOnStage("a delivery continues with its packet id after PUBLISH, and with PUB
   assert.equal(stage.ledger.figures["deliveries with DUP"], 1);
 });
 
-testOnStage("a shipment that its coordinator has not seen arrive is stored once, and before its PUBREC", async (stage) => {
+testOnStage("an outbox batch that its coordinator has not seen arrive is stored once, and before its PUBREC", async (stage) => {
   const { coordinator, leader } = stage.run;
   const subscriber = await stage.connected("subscriber", { subscribes, isClean: true });
   const publisher = await stage.connected("publisher");
@@ -213,7 +213,7 @@ for (const [moment, qos] of [
   ["adopted", 2],
   ["sent", 1],
 ] as const) {
-  testOnStage(`a loan with QoS ${qos} that is ${moment} survives its host`, async (stage) => {
+  testOnStage(`a shared delivery with QoS ${qos} that is ${moment} survives its host`, async (stage) => {
     const { scenario, accepting, coordinator, leader } = stage.run;
     const filter = stage.coordinated((number) => `$share/group${number}/${ALL_NAMES}`, leader);
     const member = await stage.connected("member", { subscribes: { filter, qos } });

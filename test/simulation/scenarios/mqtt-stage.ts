@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MQTT_TOPIC } from "../../../src/base/topics/coordinator-topic.js";
-import { coordinatorOf } from "../../../src/protocols/mqtt/service/seat-notes.js";
+import { coordinatorOf } from "../../../src/protocols/mqtt/service/coordinator-notes.js";
 import { RawClient } from "../../support/mqtt/raw-client.js";
 import { MessageLedger } from "../checkers/mqtt/message-ledger.js";
 import { leftovers, mqttStateOf } from "../run/mqtt/broker-states.js";

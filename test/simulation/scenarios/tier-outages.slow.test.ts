@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KIB, MIB } from "../../../src/base/limits.js";
-import { lasting, MqttScenario } from "../../support/mqtt/mqtt-scenario.js";
+import { MqttScenario, persistent } from "../../support/mqtt/mqtt-scenario.js";
 import { assertBetween, GROUP, MINUTE_MS, numbers } from "./scenario.js";
 import { call, ScenarioQueue } from "./stored-queue-support.js";
 import { onTierStage, type TierStage } from "./tier-stage.js";
@@ -128,7 +128,7 @@ test("during an outage, a new MQTT subscription gets live messages from a new le
       const { scenario, quire, topic, offloaded } = stage;
       const mqtt = new MqttScenario(scenario, stage);
       await quire.mqtt().map("a/#", topic.name);
-      const away = await mqtt.raw(1, lasting("away"));
+      const away = await mqtt.raw(1, persistent("away"));
       await away.subscribe("a/b", { qos: 1 });
       await away.publish("a/kept", "kept", { qos: 1, retain: true });
       await scenario.sleep(1_000);
@@ -139,7 +139,7 @@ test("during an outage, a new MQTT subscription gets live messages from a new le
       const nodeId = scenario.leader?.nodeId;
       await scenario.failOver();
       await scenario.sleep(5_000);
-      const [back, fresh] = [await mqtt.raw(nodeId, lasting("away")), await mqtt.raw(nodeId)];
+      const [back, fresh] = [await mqtt.raw(nodeId, persistent("away")), await mqtt.raw(nodeId)];
       await fresh.subscribe("a/b", { qos: 1 });
       await topic.send(12, { key: "a/b" });
       assert.deepEqual([await mqtt.payloads(fresh), await mqtt.payloads(back)], [["12"], []]);

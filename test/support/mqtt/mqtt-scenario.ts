@@ -4,7 +4,7 @@ import { Scenario, type ScenarioClient, SECOND_MS } from "../../simulation/scena
 import { type ConnectOptions, RawClient } from "./raw-client.js";
 
 /** The options of a session that outlives its connection. */
-export const lasting = (clientId: string, properties: ConnectOptions["properties"] = {}): ConnectOptions => ({
+export const persistent = (clientId: string, properties: ConnectOptions["properties"] = {}): ConnectOptions => ({
   clientId,
   clean: false,
   properties: { sessionExpiryInterval: 3_600, ...properties },

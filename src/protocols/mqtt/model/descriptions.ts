@@ -25,7 +25,7 @@ export interface MqttGaps {
 }
 
 export interface MqttCounts {
-  /** Waiting messages. A lasting session counts a message once for each matching subscription. */
+  /** Waiting messages. A persistent session counts a message once for each matching subscription. */
   readonly backlog: number;
   /** Deliveries that wait for an acknowledgement. */
   readonly inflight: number;

@@ -43,7 +43,7 @@ const EXPLANATIONS: Readonly<Record<string, Explanation>> = {
     remedy: `${FIND}, and delete unused sessions or keep the records longer`,
   },
   backlog_limit: { cause: "the backlogs of a coordinator reached their limit", remedy: `${FIND}, and delete unused sessions` },
-  slow_subscriber: { cause: "subscribers read too slowly", remedy: `${FIND} or in the logs; use lasting sessions with QoS 1, or raise \`mqtt.queuedMax\`` },
+  slow_subscriber: { cause: "subscribers read too slowly", remedy: `${FIND} or in the logs; use persistent sessions with QoS 1, or raise \`mqtt.queuedMax\`` },
   session_expired: { cause: "sessions expired with a backlog", remedy: "If these clients return, raise their session expiry and `mqtt.sessionExpiryMsMax`" },
   session_ended: { cause: "sessions or subscriptions were ended with a backlog" },
   message_expired: { cause: "they expired, as their publishers had asked" },

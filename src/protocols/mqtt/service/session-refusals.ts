@@ -1,8 +1,8 @@
 import { QuireError } from "../../../base/errors.js";
 import { mqttLimits } from "../model/mqtt-limits.js";
-import type { SeatEnd } from "../state/sessions/ledger.js";
+import type { EvictionReason } from "../state/sessions/ledger.js";
 
-export function seatEnded(why: SeatEnd): QuireError {
+export function evictionError(why: EvictionReason): QuireError {
   if (why === "taken over")
     return new QuireError("MEMBER_FENCED", "another connection with this client id has taken over the session; give each client its own id");
   if (why === "deleted") return new QuireError("CANCELLED", "an administrator has deleted the session");

@@ -10,7 +10,7 @@ import { connectTls, foreign, ours, pemOf } from "../../../wire/tls/tls-fixture.
 const NOT_AUTHORIZED = 0x87;
 /** The code in SUBACK, for both versions. */
 const REFUSED = 0x80;
-const LASTING = { clean: false, properties: { sessionExpiryInterval: 3_600 } };
+const PERSISTENT = { clean: false, properties: { sessionExpiryInterval: 3_600 } };
 
 const cluster = sharedCluster({
   brokers: 1,
@@ -81,9 +81,9 @@ test("a denial withholds retained and live messages from a wider subscription", 
   assert.equal(await nextName(device), own);
 });
 
-test("a withdrawn rule withholds the unacknowledged and the queued messages of a lasting session", async () => {
+test("a withdrawn rule withholds the unacknowledged and the queued messages of a persistent session", async () => {
   const { asDevice, service, security, rule, own, clientId } = await scene();
-  const device = await asDevice({ clientId, ...LASTING });
+  const device = await asDevice({ clientId, ...PERSISTENT });
   await device.subscribe(`${own}/#`, { qos: 2 });
   await service.publish(`${own}/sent`, "");
   await device.next("publish");
@@ -91,7 +91,7 @@ test("a withdrawn rule withholds the unacknowledged and the queued messages of a
   for (const qos of [1, 2] as const) await service.publish(`${own}/queued`, "", { qos });
   await service.publish(own, "");
   await security.changeRules({ remove: [rule("site/%u/#")], add: [rule("site/%u")] });
-  assert.equal(await nextName(await asDevice({ clientId, ...LASTING })), own);
+  assert.equal(await nextName(await asDevice({ clientId, ...PERSISTENT })), own);
 });
 
 test("a will is checked at CONNECT, and again when it is sent", async () => {
@@ -106,13 +106,13 @@ test("a will is checked at CONNECT, and again when it is sent", async () => {
 
 test("another user can neither take over nor discard a session", async () => {
   const { asDevice, asService, own, clientId } = await scene();
-  const device = await asDevice({ clientId, ...LASTING });
-  await assert.rejects(asService({ clientId, ...LASTING }), { code: NOT_AUTHORIZED });
+  const device = await asDevice({ clientId, ...PERSISTENT });
+  await assert.rejects(asService({ clientId, ...PERSISTENT }), { code: NOT_AUTHORIZED });
   assert.equal(await device.publish(own, ""), 0);
   await device.disconnect();
   await assert.rejects(asService({ clientId }), { code: NOT_AUTHORIZED });
   await assert.rejects(cluster().raw(1, { clientId }), { code: NOT_AUTHORIZED });
-  assert.equal((await asDevice({ clientId, ...LASTING })).connack?.sessionPresent, true);
+  assert.equal((await asDevice({ clientId, ...PERSISTENT })).connack?.sessionPresent, true);
 });
 
 test("a client without credentials has the rules of the anonymous user", async () => {

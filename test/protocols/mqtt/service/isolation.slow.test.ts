@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { offerKafkaBatch } from "../../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
 import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.js";
-import { lasting, MqttScenario } from "../../../support/mqtt/mqtt-scenario.js";
+import { MqttScenario, persistent } from "../../../support/mqtt/mqtt-scenario.js";
 import { publishPacket } from "../../../support/mqtt/raw-client.js";
 
 /** Maps `frail/#` to a topic with one replica. Returns the node ids, beginning with that of the replica. */
@@ -17,7 +17,7 @@ async function mapFrail({ client: { quire }, scenario }: MqttScenario): Promise<
 test("a Kafka batch that cannot be unpacked is counted and skipped", () =>
   MqttScenario.run(async (mqtt) => {
     const [leader, other] = await mapFrail(mqtt);
-    const clients = [await mqtt.raw(leader), await mqtt.raw(other), await mqtt.raw(other, lasting("stored"))];
+    const clients = [await mqtt.raw(leader), await mqtt.raw(other), await mqtt.raw(other, persistent("stored"))];
     for (const client of clients) await client.subscribe("frail/#");
     for (const value of ["before", "damaged", "after"]) {
       const damage = (bytes: Buffer) => bytes.subarray(value === "damaged" ? 1 : 0);
@@ -32,13 +32,13 @@ test("a source without a leader keeps no subscriber out, and multiplies no will"
   MqttScenario.run(async (mqtt) => {
     const [frail, host] = await mapFrail(mqtt);
     const withWill = { clientId: "device", will: { topic: "frail/state", payload: Buffer.from("gone"), qos: 1 as const } };
-    const [device, former] = [await mqtt.raw(host, withWill), await mqtt.raw(host, lasting("watcher"))];
+    const [device, former] = [await mqtt.raw(host, withWill), await mqtt.raw(host, persistent("watcher"))];
     await former.subscribe("#", { rh: 2 });
     await former.disconnect();
     mqtt.broker(frail).process?.die();
     device.close();
 
-    const watcher = await mqtt.raw(host, lasting("watcher"));
+    const watcher = await mqtt.raw(host, persistent("watcher"));
     await watcher.publish("healthy", "works");
     assert.deepEqual(await mqtt.payloads(watcher), ["works"]);
     await assert.rejects(mqtt.raw(host, withWill), /connack 0x8[89]/);

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { mappingLimits } from "../../../../src/protocols/mqtt/model/mapping.js";
 import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.js";
 import { numbers } from "../../../simulation/scenarios/scenario.js";
-import { lasting, MqttScenario } from "../../../support/mqtt/mqtt-scenario.js";
+import { MqttScenario, persistent } from "../../../support/mqtt/mqtt-scenario.js";
 import type { ConnectOptions } from "../../../support/mqtt/raw-client.js";
 
 async function subscribeAndLeave(mqtt: MqttScenario, options: ConnectOptions, filter: string): Promise<void> {
@@ -16,9 +16,9 @@ async function subscribeAndLeave(mqtt: MqttScenario, options: ConnectOptions, fi
 test("retention, expiry and a deleted topic are counted, and the rest of a backlog is read from disk", () =>
   MqttScenario.run(async (mqtt) => {
     const { scenario, client } = mqtt;
-    for (const clientId of ["soon", "late", "never"]) await subscribeAndLeave(mqtt, lasting(clientId), "a");
-    await subscribeAndLeave(mqtt, lasting("brief", { sessionExpiryInterval: 2 }), "$share/g/a");
-    await subscribeAndLeave(mqtt, lasting("short", { sessionExpiryInterval: 2 }), "a");
+    for (const clientId of ["soon", "late", "never"]) await subscribeAndLeave(mqtt, persistent(clientId), "a");
+    await subscribeAndLeave(mqtt, persistent("brief", { sessionExpiryInterval: 2 }), "$share/g/a");
+    await subscribeAndLeave(mqtt, persistent("short", { sessionExpiryInterval: 2 }), "a");
     const publisher = await mqtt.raw(1);
     for (const at of numbers(5)) await publisher.publish("a", `${at}`, { properties: at === 3 ? { messageExpiryInterval: 1 } : {} });
     await scenario.sleep(5_000);
@@ -28,10 +28,10 @@ test("retention, expiry and a deleted topic are counted, and the rest of a backl
     for (const broker of scenario.brokers) broker.process?.die();
     for (const broker of scenario.brokers) broker.start();
     await scenario.sleep(5_000);
-    assert.deepEqual(await mqtt.payloads(await mqtt.raw(3, lasting("soon"))), ["2", "4"]);
+    assert.deepEqual(await mqtt.payloads(await mqtt.raw(3, persistent("soon"))), ["2", "4"]);
     assert.deepEqual([mqtt.dropped("retention"), mqtt.dropped("message_expired")], [2, 1]);
     await scenario.until(() => mqtt.dropped("retention") === 6);
-    const late = await mqtt.raw(1, lasting("late"));
+    const late = await mqtt.raw(1, persistent("late"));
     assert.deepEqual(await mqtt.payloads(late), ["2", "4"]);
 
     await client.quire.topic("mqtt").delete();
@@ -40,11 +40,11 @@ test("retention, expiry and a deleted topic are counted, and the rest of a backl
     assert.deepEqual(await mqtt.payloads(late), ["again"]);
   }));
 
-test("a slow subscriber stops nobody: it loses QoS 0, is disconnected for QoS 1, and only falls behind with a lasting session", () =>
+test("a slow subscriber stops nobody: it loses QoS 0, is disconnected for QoS 1, and only falls behind with a persistent session", () =>
   MqttScenario.run(async (mqtt) => {
     const window = { receiveMaximum: 1 };
     const [publisher, quick] = [await mqtt.raw(1), await mqtt.raw(2)];
-    const [slow, stored] = [await mqtt.raw(2, { properties: window }), await mqtt.raw(2, lasting("stored", window))];
+    const [slow, stored] = [await mqtt.raw(2, { properties: window }), await mqtt.raw(2, persistent("stored", window))];
     await quick.subscribe("a", { qos: 0 });
     for (const client of [slow, stored]) await client.subscribe("a");
     const { memory } = mqtt.broker(2).routing?.mqtt.sessions ?? assert.fail();
@@ -69,7 +69,7 @@ test("a subscriber misses no retained message that moves to another topic during
     const publisher = await mqtt.raw(1);
     const names = numbers(300).map((at) => `a/${at}`);
     await Promise.all(names.map((name) => publisher.publish(name, name, { retain: true })));
-    const stalled = [await mqtt.raw(2), await mqtt.raw(3, lasting("stored"))];
+    const stalled = [await mqtt.raw(2), await mqtt.raw(3, persistent("stored"))];
     for (const client of stalled) await client.subscribe("a/#");
     await mqtt.scenario.sleep(1_000);
     await mqtt.client.quire.mqtt().map("a/#", mqtt.client.topic.name);

@@ -6,7 +6,7 @@ import { text } from "../../../../src/client/index.js";
 import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.js";
 import { callUnary } from "../../../../src/wire/call.js";
 import { produceService, transactionService } from "../../../../src/wire/services.js";
-import { lasting, MqttScenario } from "../../../support/mqtt/mqtt-scenario.js";
+import { MqttScenario, persistent } from "../../../support/mqtt/mqtt-scenario.js";
 
 test("a name with a line break is refused from a device, and skipped if it is stored", () =>
   MqttScenario.run(async (mqtt) => {
@@ -39,7 +39,7 @@ test("the expiry of a job holds on every broker, although its record stays as it
     const brokers = [1, 2, 3];
     const ids = brokers.flatMap((nodeId) => [`cached-${nodeId}`, `loaded-${nodeId}`]);
     for (const id of ids) {
-      const away = await mqtt.raw(1, lasting(id));
+      const away = await mqtt.raw(1, persistent(id));
       await away.subscribe("a/#");
       await away.disconnect();
     }
@@ -58,7 +58,7 @@ test("the expiry of a job holds on every broker, although its record stays as it
     await scenario.sleep(5_000);
     const check = async (kind: string): Promise<void> => {
       for (const nodeId of brokers) {
-        assert.deepEqual(await mqtt.payloads(await mqtt.raw(nodeId, lasting(`${kind}-${nodeId}`))), ["fresh"], `${kind} on ${nodeId}`);
+        assert.deepEqual(await mqtt.payloads(await mqtt.raw(nodeId, persistent(`${kind}-${nodeId}`))), ["fresh"], `${kind} on ${nodeId}`);
         const late = await mqtt.raw(nodeId);
         await late.subscribe("a/#");
         assert.ok(Number((await late.receive()).properties?.messageExpiryInterval) < 600);

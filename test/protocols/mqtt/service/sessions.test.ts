@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { numbers } from "../../../simulation/scenarios/scenario.js";
-import { lasting, MqttScenario } from "../../../support/mqtt/mqtt-scenario.js";
+import { MqttScenario, persistent } from "../../../support/mqtt/mqtt-scenario.js";
 import { connectPacket } from "../../../support/mqtt/raw-client.js";
 
 test("a session continues on another broker with its backlog, retained messages and shared subscription", () =>
   MqttScenario.run(async (mqtt) => {
-    const publisher = await mqtt.raw(1, lasting("publisher"));
+    const publisher = await mqtt.raw(1, persistent("publisher"));
     await publisher.publish("a/state", "retained", { retain: true });
-    const [live, device] = [await mqtt.raw(3), await mqtt.raw(2, lasting("device"))];
+    const [live, device] = [await mqtt.raw(3), await mqtt.raw(2, persistent("device"))];
     for (const client of [live, device]) await client.subscribe("a/#", { qos: 2 });
     await device.subscribe("$share/g/b", { qos: 2 });
     await publisher.publish("a/1", "zero", { qos: 0 });
@@ -21,7 +21,7 @@ test("a session continues on another broker with its backlog, retained messages 
     assert.deepEqual(await mqtt.payloads(live), ["retained", "zero", ...sent]);
     mqtt.broker(2).process?.die();
 
-    const got = await mqtt.payloads(await mqtt.raw(3, lasting("device")));
+    const got = await mqtt.payloads(await mqtt.raw(3, persistent("device")));
     assert.deepEqual(got.toSpliced(got.indexOf("shared"), 1), sent);
   }));
 

@@ -17,7 +17,7 @@ import { pointAt } from "../../../../src/tools/backup/restore-point.js";
 import { runRestore } from "../../../../src/tools/backup/run-restore.js";
 import { verifyBackups } from "../../../../src/tools/backup/verify-backups.js";
 import { MemoryStore } from "../../../core/object-store/memory-store.js";
-import { lasting, MqttScenario } from "../../../support/mqtt/mqtt-scenario.js";
+import { MqttScenario, persistent } from "../../../support/mqtt/mqtt-scenario.js";
 import { publishPacket } from "../../../support/mqtt/raw-client.js";
 
 const { signal } = new AbortController();
@@ -51,13 +51,13 @@ async function restore(quire: Quire, timeMs: number, given: Partial<RestoreChoic
 }
 
 async function leaveSubscribed(mqtt: MqttScenario, clientId: string, ...filters: string[]): Promise<void> {
-  const client = await mqtt.raw(2, lasting(clientId));
+  const client = await mqtt.raw(2, persistent(clientId));
   await Promise.all(filters.map((filter) => client.subscribe(filter)));
   await client.disconnect();
 }
 
 async function owedTo(mqtt: MqttScenario, clientId: string): Promise<string[]> {
-  const client = await mqtt.raw(3, lasting(clientId));
+  const client = await mqtt.raw(3, persistent(clientId));
   assert.equal(client.connack?.sessionPresent, true);
   const payloads = await mqtt.payloads(client);
   await client.disconnect();
@@ -83,7 +83,7 @@ before(() =>
     await client.quire.topic("zzz").create({ partitions: 1 });
     await client.quire.topic("sensors").create({ partitions: 3 });
     await client.quire.mqtt().map("sensors/#", "sensors", { partitions: 2 });
-    const sender = await mqtt.raw(1, { ...lasting("sender"), will: { topic: "orders/will", payload: Buffer.from("will"), qos: 1 } });
+    const sender = await mqtt.raw(1, { ...persistent("sender"), will: { topic: "orders/will", payload: Buffer.from("will"), qos: 1 } });
     await sender.publish("state/old", "trimmed", RETAIN);
     for (const name of ["changed", "cleared", "deleted"]) await sender.publish(`sensors/${name}`, name, RETAIN);
     await mqtt.broker(1).routing?.mqtt.retained.delete("sensors/deleted");
@@ -91,7 +91,7 @@ before(() =>
     await client.quire.topic("mqtt").trim(0, 1);
     await leaveSubscribed(mqtt, "sleeper", "orders/#", "sensors/live");
     await leaveSubscribed(mqtt, WORKER, SHARE);
-    const busy = await mqtt.raw(2, lasting("busy", { receiveMaximum: 2 }));
+    const busy = await mqtt.raw(2, persistent("busy", { receiveMaximum: 2 }));
     await busy.subscribe("orders/#", { qos: 2 });
     for (const n of [1, 2, 3]) await sender.publish("orders/a", `o${n}`, { qos: 2 });
     sender.send(publishPacket("orders/a", "o4", { qos: 2, messageId: 77 }));
@@ -142,10 +142,10 @@ test("clients continue their exchanges after a restore that was interrupted, and
 
     assert.deepEqual((await quire.mqtt().mappings()).mappings, [{ filter: "sensors/#", topic: "sensors", partitions: 2 }]);
     assert.deepEqual(await retainedIn(mqtt), ["changed", "cleared", "trimmed"]);
-    const sender = await mqtt.raw(1, lasting("sender"));
+    const sender = await mqtt.raw(1, persistent("sender"));
     await sender.publish("orders/a", "o4", { qos: 2, messageId: 77, dup: true });
     await sender.publish("orders/a", "o5");
-    const busy = await mqtt.raw(1, lasting("busy"));
+    const busy = await mqtt.raw(1, persistent("busy"));
     const [release, repeated] = [await busy.next("pubrel"), await busy.receive()];
     assert.deepEqual([release.messageId, repeated.messageId, repeated.dup, String(repeated.payload)], [...saved.ids, true, "o3"]);
     assert.deepEqual(await mqtt.payloads(busy), ["o4", "o5"]);
@@ -166,7 +166,7 @@ test("records after the saved state reach sessions and retained messages in a re
     const sender = await mqtt.raw();
     for (let n = 0; n < 8; n++) await sender.publish("private", "at the offset of a lost message");
     assert.deepEqual([await owedTo(mqtt, "sleeper"), await owedTo(mqtt, WORKER), await retainedIn(mqtt)], [["s1", "s2"], [], ["newer"]]);
-    const busy = await mqtt.raw(1, lasting("busy"));
+    const busy = await mqtt.raw(1, persistent("busy"));
     assert.deepEqual([await mqtt.payloads(busy), busy.received.map(({ cmd, messageId }) => cmd === "pubrel" && messageId)], [[], saved.ids]);
   }));
 
@@ -223,7 +223,7 @@ test("many pages of chosen topics survive a prune, are verified, and return", as
 
 test("an export of sessions waits until the outbox is in its topics", () =>
   MqttScenario.run(async (mqtt) => {
-    const sender = await mqtt.raw(1, lasting("sender"));
+    const sender = await mqtt.raw(1, persistent("sender"));
     const held = mqtt.scenario.sleep(2_000);
     for (const { routing } of mqtt.scenario.brokers) {
       const ids = routing?.mqtt.producerIds ?? assert.fail();

@@ -45,7 +45,7 @@ export class Inbox {
     if (qos === 0) return true;
     check(!this.#open.has(packetId), "a packet id is not used again before its acknowledgement");
     check(this.#open.add(packetId).size <= this.#receiveMax, "the server keeps the Receive Maximum");
-    // A loan with QoS 1 returns to its group, and is a new delivery afterwards.
+    // A shared delivery with QoS 1 returns to its group, and is a new delivery afterwards.
     if (this.#isShared && qos === 1) return true;
     const known = this.#byId.get(packetId);
     if (known === undefined) {

@@ -17,11 +17,11 @@ export function leftovers(brokers: readonly SimBroker[], { withSessions = false 
       const tables = replica.serving ? findState(replica, CoordinatorState)?.tables : undefined;
       if (tables === undefined) return [];
       const { ledger, outbox, sessions, groups, backlogs } = tables;
-      const { outboxBytes, flights, receivedIds, bytes } = ledger.counts;
-      const seats = sessions.seats.size + groups.seats.size;
+      const { outboxBytes, flights: inflightMessages, receivedIds, bytes } = ledger.counts;
+      const byConnection = sessions.byConnection.size + groups.byConnection.size;
       return named(`coordinator ${replica.replicaSetId}`, {
-        ...{ outboxBytes, flights, receivedIds, parcels: outbox.parcels.size, shipments: outbox.shipments.size },
-        ...(withSessions && { bytes, seats, sessions: sessions.byClientId.size, lists: backlogs.lists.size, tracks: backlogs.tracks.size }),
+        ...{ outboxBytes, inflightMessages, receivedIds, outboxEntries: outbox.entries.size, outboxBatches: outbox.batches.size },
+        ...(withSessions && { bytes, byConnection, sessions: sessions.byClientId.size, lists: backlogs.lists.size, tracks: backlogs.tracks.size }),
       });
     });
     return [...ofCoordinators, ...named(`host ${nodeId}`, routing?.mqtt.sessions.memory ?? {})];

@@ -172,7 +172,7 @@ export class Device {
   #connected({ reasonCode, returnCode, sessionPresent }: PacketOf<"connack">): void {
     const { clientId, subscribes, isClean } = this.plan;
     if ((reasonCode ?? returnCode) !== 0) return this.reconnect();
-    if (sessionPresent ? isClean : this.#hasSession) this.#complain("exactly the lasting sessions are present", `Session Present is ${sessionPresent}`);
+    if (sessionPresent ? isClean : this.#hasSession) this.#complain("exactly the persistent sessions are present", `Session Present is ${sessionPresent}`);
     if (sessionPresent) this.#ledger.count("resumed sessions");
     if (this.#will !== undefined) this.#will.acknowledgedAt = this.#ledger.now();
     [this.isConnected, this.#hasSession] = [true, true];

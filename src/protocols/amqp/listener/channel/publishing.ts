@@ -11,7 +11,7 @@ import type { Method } from "../codec/methods.js";
 import { AmqpException, REPLY_CODES } from "../reply-codes.js";
 import type { ChannelPort, Handled, PublishingMethod, PublishingPart } from "./channel-port.js";
 import { Confirms } from "./confirms.js";
-import { Outbox, type Refusal } from "./outbox.js";
+import { PublishBatcher, type Refusal } from "./publish-batcher.js";
 import { Transaction } from "./transaction.js";
 
 const DIRECT_REPLY_TO = "amq.rabbitmq.reply-to";
@@ -22,7 +22,7 @@ type Outcome = "routed" | "returned" | "dropped" | "refused";
 
 export class Publishing implements PublishingPart {
   readonly #port: ChannelPort;
-  readonly #outbox: Outbox;
+  readonly #batcher: PublishBatcher;
   readonly #counters: Partial<Record<Outcome, Counter>> = {};
   #confirms: Confirms | undefined;
   #transaction: Transaction | undefined;
@@ -31,7 +31,7 @@ export class Publishing implements PublishingPart {
 
   constructor(port: ChannelPort) {
     this.#port = port;
-    this.#outbox = new Outbox(port, { finished: (tag, refusal) => this.#finished(tag, refusal), flush: () => this.#confirms?.flush() });
+    this.#batcher = new PublishBatcher(port, { finished: (tag, refusal) => this.#finished(tag, refusal), flush: () => this.#confirms?.flush() });
   }
 
   publish({ mandatory, immediate }: Method<"basic.publish">, given: AmqpMessage): Handled {
@@ -51,7 +51,7 @@ export class Publishing implements PublishingPart {
     return routed.then(
       (late) => {
         this.#accept(late, mandatory);
-        this.#outbox.flush(call);
+        this.#batcher.flush(call);
         this.#confirms?.flush();
       },
       (thrown: unknown) => this.#notRouted(thrown),
@@ -91,13 +91,13 @@ export class Publishing implements PublishingPart {
     if (this.#batch === undefined) return;
     const { call } = this.#batch;
     this.#batch = undefined;
-    this.#outbox.flush(call);
+    this.#batcher.flush(call);
     this.#confirms?.flush();
   }
 
   settled(): Promise<void> | undefined {
     this.flush();
-    return this.#outbox.settled();
+    return this.#batcher.settled();
   }
 
   close(): Promise<void> | undefined {
@@ -131,7 +131,7 @@ export class Publishing implements PublishingPart {
     this.#count(isRouted ? "routed" : isMandatory ? "returned" : "dropped");
     if (this.#transaction !== undefined) return void this.#transaction.add(routed, isMandatory);
     const tag = this.#confirms?.next() ?? NO_TAG;
-    if (isRouted) return void this.#outbox.add(routed, tag);
+    if (isRouted) return void this.#batcher.add(routed, tag);
     if (isMandatory) this.#return(routed.message);
     this.#confirms?.ack(tag);
     return undefined;

@@ -30,7 +30,7 @@ export interface Connect {
   readonly clientId: string;
   readonly cleanStart: boolean;
   readonly keepAliveSeconds: number;
-  /** Infinity for a lasting session of MQTT 3.1.1. */
+  /** Infinity for a persistent session of MQTT 3.1.1. */
   readonly sessionExpirySeconds: number;
   readonly receiveMax: number;
   readonly packetBytesMax: number;

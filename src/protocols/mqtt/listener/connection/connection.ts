@@ -34,7 +34,7 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
   #phase: Phase = "new";
   #phaseMs = 0;
   #keepAliveSeconds = 0;
-  #isLasting = false;
+  #isPersistent = false;
   /** The openings and closings of the session that are in progress. */
   #tasks = 0;
   /** The wish of a valid DISCONNECT. It holds whatever ends the connection afterwards. */
@@ -82,7 +82,7 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
       this.#sender?.pingresp();
       this.#session?.pinged();
     } else if (packet.kind === "disconnect") {
-      this.#closing = closingOf(packet, this.#isLasting, this.#edge.settings);
+      this.#closing = closingOf(packet, this.#isPersistent, this.#edge.settings);
       this.#input.stop();
       this.proceed();
     } else this.#requests?.add(packet, bytes);
@@ -197,7 +197,7 @@ export class Connection implements ProtocolConnection, SessionClient, PacketHand
     this.#session = session;
     this.#requests = new Requests(session, sender, this, edge.settings.receiveMax);
     this.#keepAliveSeconds = terms.keepAliveSeconds;
-    this.#isLasting = connect.sessionExpirySeconds > 0;
+    this.#isPersistent = connect.sessionExpirySeconds > 0;
     this.#enter("open");
     sender.connack(session.isPresent, terms.connack);
     session.start();

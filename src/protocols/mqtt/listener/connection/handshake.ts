@@ -52,7 +52,7 @@ const cappedExpiry = (seconds: number, { sessionExpiryMsMax }: MqttSettings): nu
 function checkClientId({ clientId, cleanStart }: Connect, version: Version): void {
   const [bytes, bytesMax] = [Buffer.byteLength(clientId), mqttLimits.clientIdBytes];
   if (bytes > bytesMax) throw new MqttRefusal(Code.invalidClientId, "refused", `the client id has ${bytes} bytes; the limit is ${bytesMax}`);
-  if (bytes === 0 && version === 4 && !cleanStart) throw new MqttRefusal(Code.invalidClientId, "refused", "a lasting session needs a client id");
+  if (bytes === 0 && version === 4 && !cleanStart) throw new MqttRefusal(Code.invalidClientId, "refused", "a persistent session needs a client id");
 }
 
 /** A user name without a password proves nothing, so the certificate decides. @throws MqttRefusal; QuireError like `SessionLogin.logIn` */
@@ -66,9 +66,9 @@ export async function logIn(login: SessionLogin, { user, password }: Connect, { 
 }
 
 /** @param isLasting whether CONNECT has asked for a session that outlives the connection @throws MqttRefusal */
-export function closingOf({ code, sessionExpirySeconds: seconds }: Disconnect, isLasting: boolean, settings: MqttSettings): SessionClosing {
+export function closingOf({ code, sessionExpirySeconds: seconds }: Disconnect, isPersistent: boolean, settings: MqttSettings): SessionClosing {
   const will = code === Code.success ? "discard" : "send";
   if (seconds === undefined) return { will };
-  if (seconds > 0 && !isLasting) throw protocolError("DISCONNECT cannot set a Session Expiry Interval if that of CONNECT was 0");
+  if (seconds > 0 && !isPersistent) throw protocolError("DISCONNECT cannot set a Session Expiry Interval if that of CONNECT was 0");
   return { will, expiryMs: cappedExpiry(seconds, settings) * 1_000 };
 }

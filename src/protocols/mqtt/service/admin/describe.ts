@@ -8,11 +8,21 @@ import { brokerOfHost } from "../coordinator/hosts.js";
 /** Agrees with `SessionParts.isStored`, so either the coordinator or the host describes a session. */
 export const isStored = ({ expiryMs, connection }: StoredSession): boolean => expiryMs > 0 || connection?.isPresent === true;
 
-export function clientOf({ clientId, user, connection, sinceMs, expiryMs, subscriptions, shares, flights, lost }: StoredSession): MqttClient {
+export function clientOf({ clientId, user, connection, sinceMs, expiryMs, subscriptions, shares, inflightMessages, lost }: StoredSession): MqttClient {
   let backlog = 0;
   for (const subscription of subscriptions) backlog += subscription.backlog;
   const nodeId = connection && brokerOfHost(connection.host);
-  return { clientId, user, nodeId, sinceMs, expiryMs, subscriptions: subscriptions.length + (shares?.size ?? 0), backlog, inflight: flights?.size ?? 0, lost };
+  return {
+    clientId,
+    user,
+    nodeId,
+    sinceMs,
+    expiryMs,
+    subscriptions: subscriptions.length + (shares?.size ?? 0),
+    backlog,
+    inflight: inflightMessages?.size ?? 0,
+    lost,
+  };
 }
 
 export const filtersOf = ({ subscriptions, shares }: StoredSession): MqttSubscription[] => [
@@ -22,7 +32,7 @@ export const filtersOf = ({ subscriptions, shares }: StoredSession): MqttSubscri
 
 export function groupOf({ filter, members, online, subscription, returned, lost }: SharedGroup): MqttSharedGroup {
   let inflight = 0;
-  for (const { loans } of members.values()) inflight += loans.size;
+  for (const { deliveries } of members.values()) inflight += deliveries.size;
   return { filter, members: members.size, online, backlog: subscription.backlog + returned.length, inflight, lost };
 }
 

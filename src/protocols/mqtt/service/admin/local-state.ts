@@ -6,7 +6,7 @@ import type { Routing } from "../../../../server/routing/routing.js";
 import type { MqttClient, MqttSelection, MqttSharedGroup, MqttSharedGroupDetail, MqttSubscription, MqttTotals } from "../../model/descriptions.js";
 import type { DropReason, MqttReport } from "../../model/losses.js";
 import { CoordinatorState } from "../../state/sessions/coordinator-state.js";
-import type { SeatId, Will } from "../../state/sessions/steps.js";
+import type { ConnectionId, Will } from "../../state/sessions/steps.js";
 import { Tables } from "../../state/sessions/tables.js";
 import { brokerOfHost } from "../coordinator/hosts.js";
 import { partitionAt } from "../feed/source-ranges.js";
@@ -24,7 +24,7 @@ export interface HostedDetail {
 export interface StoredDetail extends HostedDetail {
   readonly serial: number;
   readonly isStored: boolean;
-  readonly seat: SeatId | undefined;
+  readonly seat: ConnectionId | undefined;
   readonly will: Will | undefined;
 }
 
@@ -52,7 +52,7 @@ export class LocalState {
     const { mqtt, time } = this.#routing;
     let [fullness, outboxWaitMs] = [0, 0];
     for (const { ledger, outbox } of this.#led()) {
-      const [oldest] = outbox.parcels.values();
+      const [oldest] = outbox.entries.values();
       fullness = Math.max(fullness, (ledger.counts.bytes + ledger.counts.outboxBytes) / ledger.limits.sessionBytes);
       if (oldest !== undefined) outboxWaitMs = Math.max(outboxWaitMs, Math.round(time.now().earliestMs - oldest.timestampMs));
     }
@@ -81,12 +81,12 @@ export class LocalState {
   async storedClient(id: ReplicaSetId, clientId: string): Promise<StoredDetail | null> {
     const session = (await this.#tablesAt(id)).sessions.byClientId.get(clientId);
     if (session === undefined) return null;
-    const { serial, connection: seat, will } = session;
-    return { client: clientOf(session), filters: filtersOf(session), serial, isStored: isStored(session), seat, will };
+    const { serial, connection: connectionId, will } = session;
+    return { client: clientOf(session), filters: filtersOf(session), serial, isStored: isStored(session), seat: connectionId, will };
   }
 
-  async hostedClient(seat: SeatId & { readonly partition: ReplicaSetId }): Promise<HostedDetail | null> {
-    const session = this.#routing.mqtt.sessions.at(seat.partition, seat);
+  async hostedClient(connectionId: ConnectionId & { readonly partition: ReplicaSetId }): Promise<HostedDetail | null> {
+    const session = this.#routing.mqtt.sessions.at(connectionId.partition, connectionId);
     return session === undefined ? null : { client: session.describe(), filters: session.filters() };
   }
 
@@ -109,7 +109,11 @@ export class LocalState {
     if (group === undefined) return null;
     const query = { order: "inflight", countMax: limits.pageSize } as const;
     const { rows }: Page<MqttSharedGroupDetail["clients"][number]> = await scanPage(this.#routing.clock, group.members.values(), query, {
-      select: ({ clientId, seat, loans }) => ({ clientId, nodeId: seat && brokerOfHost(seat.host), inflight: loans.size }),
+      select: ({ clientId, seat: connectionId, deliveries }) => ({
+        clientId,
+        nodeId: connectionId && brokerOfHost(connectionId.host),
+        inflight: deliveries.size,
+      }),
       keyOf: ({ clientId }) => clientId,
     });
     return { ...groupOf(group), clients: rows.map(({ item }) => item) };
@@ -140,9 +144,9 @@ function* subscribersOf({ sessions, groups }: Tables): Generator<Partial<Sums>> 
   for (const group of groups.byFilter.values()) yield groupOf(group);
 }
 
-const sizesOf = ({ sessions: { seats, byClientId }, groups, outbox }: Tables): Partial<MqttTotals> => ({
-  online: seats.size,
-  offline: byClientId.size - seats.size,
+const sizesOf = ({ sessions: { byConnection, byClientId }, groups, outbox }: Tables): Partial<MqttTotals> => ({
+  online: byConnection.size,
+  offline: byClientId.size - byConnection.size,
   sharedGroups: groups.byFilter.size,
-  outbox: outbox.parcels.size,
+  outbox: outbox.entries.size,
 });

@@ -9,10 +9,10 @@ import type { MqttClient, MqttGaps, MqttSharedGroup, MqttSharedGroupDetail, Mqtt
 import type { StoredMessage } from "../../model/message.js";
 import { messageOfRecord } from "../../model/message-record.js";
 import { brokerOfHost } from "../coordinator/hosts.js";
+import { coordinatorOf } from "../coordinator-notes.js";
 import type { LineCalls } from "../pipes/line-calls.js";
 import type { RetainedUsage } from "../retained/retained-calls.js";
 import { expected } from "../retrying.js";
-import { coordinatorOf } from "../seat-notes.js";
 import { totalsOf } from "./census.js";
 import { type HostedDetail, type ListQuery, LocalState, type StoredDetail } from "./local-state.js";
 import { mergePages, type Page } from "./pages.js";
@@ -88,9 +88,9 @@ export class MqttOperator {
   /** @throws QuireError SESSION_NOT_FOUND, or why the coordinator is unavailable */
   async client(clientId: string): Promise<ClientDetail> {
     const stored = await this.#find(clientId);
-    const { seat, will } = stored;
+    const { seat: connectionId, will } = stored;
     const partition = coordinatorOf(this.#routing.view, clientId);
-    const hosted = seat && (await this.#ask.hostedClient(brokerOfHost(seat.host), { ...seat, partition }).catch(unanswered));
+    const hosted = connectionId && (await this.#ask.hostedClient(brokerOfHost(connectionId.host), { ...connectionId, partition }).catch(unanswered));
     const { client, filters } = stored.isStored ? stored : (hosted ?? stored);
     const record = will && this.#routing.mqttBroker.records.decode(Buffer.from(will.record, "base64"));
     return {

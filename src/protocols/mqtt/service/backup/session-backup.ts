@@ -7,7 +7,7 @@ import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import { abortable } from "../../../../base/waiting.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
 import type { Routing } from "../../../../server/routing/routing.js";
-import { exportRows, lastingIn, lastingSessionsIn } from "../../state/sessions/backup/export-rows.js";
+import { exportRows, persistentIn, persistentSessionsIn } from "../../state/sessions/backup/export-rows.js";
 import type { RestoredPartition, RestoreStep } from "../../state/sessions/backup/restore-steps.js";
 import { type RowOf, savedLimits } from "../../state/sessions/backup/saved-rows.js";
 import type { Refusal } from "../../state/sessions/steps.js";
@@ -57,7 +57,7 @@ export class SessionBackup {
     this.#askUse = calls.define("backup-use", async (id) => {
       const { tables, writer } = routing.mqtt.coordinators.at(id);
       await writer.commit({ kind: "confirm" });
-      return { lasting: lastingIn(tables), origin: tables.restores.state.done?.origin ?? "" };
+      return { lasting: persistentIn(tables), origin: tables.restores.state.done?.origin ?? "" };
     });
     this.#askStep = calls.define("backup-step", (id, step) => this.#commit(id, step));
   }
@@ -146,13 +146,13 @@ export class SessionBackup {
   async #capture(id: ReplicaSetId): Promise<Image> {
     const { mqtt, random, view } = this.#routing;
     await mqtt.mappings.catchUp();
-    const { tables, writer, matcher, shipper, signal } = mqtt.coordinators.at(id);
+    const { tables, writer, matcher, outboxRelay, signal } = mqtt.coordinators.at(id);
     matcher.writePositions();
     await writer.commit({ kind: "confirm" });
     const sources = this.#sourcesOf(tables);
     const topicIds = [...new Set(sources.map(([, , topicId]) => topicId))];
-    const image = { id: random.uuid(), pages: exportRows(tables, sources, view.mqtt.version), sessions: lastingSessionsIn(tables), topicIds };
-    await abortable(new Promise<void>((resolve) => shipper.after(tables.outbox.parcels.keys(), resolve)), signal);
+    const image = { id: random.uuid(), pages: exportRows(tables, sources, view.mqtt.version), sessions: persistentSessionsIn(tables), topicIds };
+    await abortable(new Promise<void>((resolve) => outboxRelay.after(tables.outbox.entries.keys(), resolve)), signal);
     return image;
   }
 

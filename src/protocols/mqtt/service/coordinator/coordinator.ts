@@ -9,7 +9,7 @@ import { Hosts } from "./hosts.js";
 import { Housekeeping } from "./housekeeping.js";
 import { TICK_MS } from "./leadership.js";
 import { Matcher } from "./matcher.js";
-import { Shipper } from "./shipper.js";
+import { OutboxRelay } from "./outbox-relay.js";
 import { type StepLog, StepWriter } from "./step-writer.js";
 
 /** A successor reads the records of this many ticks again. */
@@ -22,7 +22,7 @@ export class Coordinator implements RequestParts {
   readonly writer: StepWriter;
   readonly hosts: Hosts;
   readonly matcher: Matcher;
-  readonly shipper: Shipper;
+  readonly outboxRelay: OutboxRelay;
   readonly #ending = new AbortController();
   readonly signal: AbortSignal = this.#ending.signal;
   readonly #housekeeping: Housekeeping;
@@ -37,15 +37,15 @@ export class Coordinator implements RequestParts {
     this.writer = new StepWriter(routing, { replica, state, signal: this.signal, failed: () => this.close() });
     this.hosts = new Hosts(this);
     this.matcher = new Matcher(this);
-    this.shipper = new Shipper(this);
+    this.outboxRelay = new OutboxRelay(this);
     this.#housekeeping = new Housekeeping(this);
     this.#timer = routing.clock.every(TICK_MS, () => this.#tick());
     this.#unwatch = replica.watch(() => this.closeIfLost());
     this.tables.ledger.observer = {
-      given: ({ host, seat }, given) => this.hosts.tell(host, ["given", seat, given]),
-      unseated: ({ host, seat }, why) => this.hosts.tell(host, ["end", seat, why]),
+      given: ({ host, seat: connectionId }, given) => this.hosts.tell(host, ["given", connectionId, given]),
+      evicted: ({ host, seat: connectionId }, why) => this.hosts.tell(host, ["end", connectionId, why]),
       listEnded: (filter) => this.matcher.forgetIfUnused(filter),
-      parcelAdded: (serial) => this.shipper.add(serial),
+      outboxEntryAdded: (serial) => this.outboxRelay.add(serial),
       due: (timeMs) => (this.#housekeeping.dueMs = Math.min(this.#housekeeping.dueMs, timeMs)),
       dropped: routing.mqtt.dropped.count,
     };

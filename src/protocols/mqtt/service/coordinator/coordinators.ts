@@ -6,10 +6,10 @@ import { findState, type PartitionState } from "../../../../core/broker/partitio
 import type { Routing } from "../../../../server/routing/routing.js";
 import { CoordinatorState } from "../../state/sessions/coordinator-state.js";
 import type { Membership } from "../../state/sessions/steps.js";
+import { SESSIONS_LINE } from "../coordinator-notes.js";
 import { partitionAt } from "../feed/source-ranges.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
 import type { Lines } from "../pipes/lines.js";
-import { SEATS_LINE } from "../seat-notes.js";
 import { Coordinator } from "./coordinator.js";
 import { HostRequests } from "./host-requests.js";
 import { TICK_MS } from "./leadership.js";
@@ -26,7 +26,7 @@ export class Coordinators {
     this.#routing = routing;
     // A new leader starts without a request, because backlogs, wills and expiry need no client.
     this.#unwatch = routing.view.watch(() => this.#refresh());
-    lines.serve(SEATS_LINE, (id, host, line) => new HostRequests(this.at(id), String(host), line));
+    lines.serve(SESSIONS_LINE, (id, host, line) => new HostRequests(this.at(id), String(host), line));
     this.askEnded = calls.define("ended-members", (id, members) => this.#ended(id, members));
   }
 

@@ -2,21 +2,21 @@ import { QuireError } from "../../../../base/errors.js";
 import { abortable } from "../../../../base/waiting.js";
 import { toOutcome } from "../../../../server/routing/peer-outcome.js";
 import { isShared } from "../../model/names.js";
-import type { Cut, Refusal, SeatStep, StepOf } from "../../state/sessions/steps.js";
+import type { Cut, HostStep, Refusal, StepOf } from "../../state/sessions/steps.js";
 import type { Connection, StoredSession } from "../../state/sessions/stored-session.js";
+import type { Answers, CoordinatorNote, HostNote } from "../coordinator-notes.js";
 import type { Line, LineEvents } from "../pipes/pipe.js";
 import { expected } from "../retrying.js";
-import type { Answers, CoordinatorNote, HostNote } from "../seat-notes.js";
-import { connectOvertaken, coordinatorFull, seatEnded } from "../session-refusals.js";
+import { connectOvertaken, coordinatorFull, evictionError } from "../session-refusals.js";
 import type { Hosts } from "./hosts.js";
 import type { Leadership } from "./leadership.js";
 import type { Matcher } from "./matcher.js";
-import type { Shipper } from "./shipper.js";
+import type { OutboxRelay } from "./outbox-relay.js";
 
 export interface RequestParts extends Leadership {
   readonly hosts: Hosts;
   readonly matcher: Matcher;
-  readonly shipper: Shipper;
+  readonly outboxRelay: OutboxRelay;
 }
 
 /** Connections that begin closer together replace each other in any order. */
@@ -27,7 +27,7 @@ export class HostRequests implements LineEvents {
   readonly #parts: RequestParts;
   readonly #host: string;
   readonly #line: Line;
-  /** The seats whose first step is not written yet. A host that gives one up meanwhile must not get it afterwards. */
+  /** The connections whose first step is not written yet. A host that gives one up meanwhile must not get it afterwards. */
   readonly #arriving = new Set<number>();
 
   constructor(parts: RequestParts, host: string, line: Line) {
@@ -38,15 +38,15 @@ export class HostRequests implements LineEvents {
   }
 
   receive(value: unknown): void {
-    const [id, seat, request] = value as HostNote;
+    const [id, connectionId, request] = value as HostNote;
     const { writer, tables, hosts } = this.#parts;
-    const step: SeatStep = Object.assign(request, { host: this.#host, seat });
+    const step: HostStep = Object.assign(request, { host: this.#host, seat: connectionId });
     const applied = (refusal: Refusal | undefined): void => this.#applied(id, step, refusal);
     switch (step.kind) {
       case "connect":
         return this.#connect(id, step, applied);
       case "join":
-        this.#arriving.add(seat);
+        this.#arriving.add(connectionId);
         return this.#subscribe(id, step, [step.filter]);
       case "subscribe":
         return this.#subscribe(
@@ -56,11 +56,13 @@ export class HostRequests implements LineEvents {
         );
       case "disconnect":
       case "leave":
-        this.#arriving.delete(seat);
+        this.#arriving.delete(connectionId);
         writer.write(step, applied);
         return hosts.left(step);
       case "acknowledge":
-        return writer.write(step, applied, { mayLinger: step.released.length === 0 && !tables.ledger.isCrowded && hasRoom(tables.sessions.seats.get(step)) });
+        return writer.write(step, applied, {
+          mayLinger: step.released.length === 0 && !tables.ledger.isCrowded && hasRoom(tables.sessions.byConnection.get(step)),
+        });
       default:
         return writer.write(step, applied);
     }
@@ -77,7 +79,8 @@ export class HostRequests implements LineEvents {
   #connect(id: number, step: StepOf<"connect">, applied: (refusal: Refusal | undefined) => void): void {
     const { writer, tables, hosts } = this.#parts;
     const former = tables.sessions.byClientId.get(step.clientId);
-    if (former?.connection === undefined || !former.isOpenTo(step.user) || tables.sessions.seats.get(step) === former) return writer.write(step, applied);
+    if (former?.connection === undefined || !former.isOpenTo(step.user) || tables.sessions.byConnection.get(step) === former)
+      return writer.write(step, applied);
     if (isOvertaken(step, former, this.#parts.routing.time.now().earliestMs)) return this.#answer(id, connectOvertaken());
     this.#arriving.add(step.seat);
     hosts.takeOver(former.connection, () => {
@@ -95,27 +98,27 @@ export class HostRequests implements LineEvents {
     matcher.subscribe(filters, step.cut, (cut) => abortable(commit(cut), signal)).catch((thrown: unknown) => this.#answer(id, expected(thrown)));
   }
 
-  #applied(id: number, step: SeatStep, refusal: Refusal | undefined): void {
-    const { tables, shipper, hosts } = this.#parts;
+  #applied(id: number, step: HostStep, refusal: Refusal | undefined): void {
+    const { tables, outboxRelay, hosts } = this.#parts;
     // A CONNECT may have arrived since the step was written.
     if (step.kind === "disconnect") hosts.left(step);
     if (step.kind === "release" && refusal !== "no seat") return this.#answer(id, refusal === undefined);
     if (refusal !== undefined) return this.#answer(id, errorOf(refusal, step));
     const answer = (): void => this.#answer(id, this.#answerTo(step));
     // The will of the former connection precedes CONNACK. Otherwise a retained "offline" could replace the client's "online".
-    if (step.kind === "connect") shipper.after(tables.outbox.byClient.get(step.clientId), answer);
-    else if (step.kind === "receive") shipper.after([tables.sessions.seats.get(step)?.received?.get(step.packetId) ?? 0], answer);
+    if (step.kind === "connect") outboxRelay.after(tables.outbox.byClient.get(step.clientId), answer);
+    else if (step.kind === "receive") outboxRelay.after([tables.sessions.byConnection.get(step)?.received?.get(step.packetId) ?? 0], answer);
     else answer();
   }
 
-  #answerTo(step: SeatStep): Answers[keyof Answers] | QuireError {
+  #answerTo(step: HostStep): Answers[keyof Answers] | QuireError {
     const { sessions, groups } = this.#parts.tables;
     if (step.kind === "join") {
-      const member = groups.seats.get(step);
-      return member === undefined ? errorOf("no seat", step) : [...member.loans.values()];
+      const member = groups.byConnection.get(step);
+      return member === undefined ? errorOf("no seat", step) : [...member.deliveries.values()];
     }
     if (step.kind !== "connect" && step.kind !== "subscribe" && step.kind !== "page" && step.kind !== "receive") return null;
-    const session = sessions.seats.get(step);
+    const session = sessions.byConnection.get(step);
     if (session === undefined) return errorOf("no seat", step);
     if (step.kind === "connect") return connected(session);
     if (step.kind === "page") return session.scans?.get(step.filter) ?? null;
@@ -134,9 +137,9 @@ export class HostRequests implements LineEvents {
 const isOvertaken = ({ arrivedMs }: StepOf<"connect">, { sinceMs }: StoredSession, nowMs: number): boolean =>
   arrivedMs !== undefined && arrivedMs + OVERTAKEN_MS < sinceMs && sinceMs <= nowMs;
 
-const hasRoom = (session: StoredSession | undefined): boolean => 2 * (session?.flights?.size ?? 0) <= (session?.connection?.window ?? 0);
+const hasRoom = (session: StoredSession | undefined): boolean => 2 * (session?.inflightMessages?.size ?? 0) <= (session?.connection?.window ?? 0);
 
-function connected({ serial, connection, grants, flights, scans, received }: StoredSession): Answers["connect"] {
+function connected({ serial, connection, grants, inflightMessages, scans, received }: StoredSession): Answers["connect"] {
   const { epoch, isPresent, repeatsThrough } = connection as Connection;
   return {
     session: serial,
@@ -144,19 +147,19 @@ function connected({ serial, connection, grants, flights, scans, received }: Sto
     isPresent,
     repeatsThrough,
     grants,
-    flights: [...(flights?.values() ?? [])],
+    flights: [...(inflightMessages?.values() ?? [])],
     scans: [...(scans?.values() ?? [])],
     receivedIds: [...(received?.keys() ?? [])],
   };
 }
 
-function errorOf(refusal: Refusal, { kind }: SeatStep): QuireError {
+function errorOf(refusal: Refusal, { kind }: HostStep): QuireError {
   if (refusal === "other user")
     return new QuireError(
       "PERMISSION_DENIED",
       "the session of this client id belongs to another user; use another id, or let an administrator delete the session",
     );
-  if (refusal !== "full") return seatEnded("taken over");
+  if (refusal !== "full") return evictionError("taken over");
   if (kind === "connect" || kind === "join") return coordinatorFull();
   return new QuireError("THROTTLED", "too many messages of this session's coordinator wait for their topics or for acknowledgements; connect again");
 }

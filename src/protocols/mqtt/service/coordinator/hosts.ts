@@ -1,24 +1,24 @@
 import type { QuireError } from "../../../../base/errors.js";
 import { type NodeId, nodeId } from "../../../../base/ids.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { SeatId } from "../../state/sessions/steps.js";
+import type { ConnectionId } from "../../state/sessions/steps.js";
+import type { CoordinatorNote, Given } from "../coordinator-notes.js";
 import type { Line } from "../pipes/pipe.js";
-import type { CoordinatorNote, Given } from "../seat-notes.js";
 import { type Leadership, TICK_MS } from "./leadership.js";
 
 interface Takeover {
-  readonly former: SeatId;
+  readonly former: ConnectionId;
   readonly proceed: () => void;
   ticks: number;
 }
 
 export const brokerOfHost = (host: string): NodeId => nodeId(Number.parseInt(host, 10));
 
-/** The lines of a coordinator to the hosts of its seats. */
+/** The lines of a coordinator to the hosts of its connections. */
 export class Hosts {
   readonly #leadership: Leadership;
   readonly #lines = new Map<string, { readonly line: Line; isWelcomed: boolean }>();
-  /** The hosts that have seats and no line. */
+  /** The hosts that have connections and no line. */
   #silentTicks = new Map<string, number>();
   readonly #takeovers = new Set<Takeover>();
 
@@ -33,7 +33,7 @@ export class Hosts {
     this.#lines.set(host, known);
     this.#leadership.writer.write({ kind: "confirm" }, () => {
       known.isWelcomed = true;
-      line.send(["welcome", this.#seatsOf(host)] satisfies CoordinatorNote);
+      line.send(["welcome", this.#connectionsOf(host)] satisfies CoordinatorNote);
       for (const { former } of this.#takeovers) if (former.host === host) this.#askToLeave(former);
     });
   }
@@ -53,20 +53,20 @@ export class Hosts {
   }
 
   /** Lets the host of a connection store its last messages, acknowledgements and will. Calls `proceed` when it has, or seems to have failed. */
-  takeOver(former: SeatId, proceed: () => void): void {
+  takeOver(former: ConnectionId, proceed: () => void): void {
     if (this.#hasFailed(former.host)) return proceed();
     this.#takeovers.add({ former, proceed, ticks: 0 });
     this.#askToLeave(former);
   }
 
   /** Call it when the step that ends a connection is written, and when it is applied. */
-  left({ host, seat }: SeatId): void {
-    for (const takeover of this.#takeovers) if (takeover.former.seat === seat && takeover.former.host === host) this.#proceed(takeover);
+  left({ host, seat: connectionId }: ConnectionId): void {
+    for (const takeover of this.#takeovers) if (takeover.former.seat === connectionId && takeover.former.host === host) this.#proceed(takeover);
   }
 
   tick(): void {
     const { tables, writer } = this.#leadership;
-    const silent = [...tables.sessions.seats.hosts(), ...tables.groups.seats.hosts()].filter((host) => !this.#lines.has(host));
+    const silent = [...tables.sessions.byConnection.hosts(), ...tables.groups.byConnection.hosts()].filter((host) => !this.#lines.has(host));
     this.#silentTicks = new Map(silent.map((host) => [host, (this.#silentTicks.get(host) ?? 0) + 1]));
     for (const [host, ticks] of this.#silentTicks) if (ticks % (mqttLimits.graceMs / TICK_MS) === 0) writer.write({ kind: "abandon", host });
     for (const takeover of this.#takeovers) {
@@ -85,8 +85,8 @@ export class Hosts {
     return !this.#leadership.routing.view.isAlive(brokerOfHost(host)) || (this.#silentTicks.get(host) ?? 0) * TICK_MS > mqttLimits.takeoverMs;
   }
 
-  #askToLeave({ host, seat }: SeatId): void {
-    this.tell(host, ["end", seat, "taken over"]);
+  #askToLeave({ host, seat: connectionId }: ConnectionId): void {
+    this.tell(host, ["end", connectionId, "taken over"]);
   }
 
   #proceed(takeover: Takeover): void {
@@ -94,9 +94,13 @@ export class Hosts {
     takeover.proceed();
   }
 
-  #seatsOf(host: string): [number, Given][] {
+  #connectionsOf(host: string): [number, Given][] {
     const { sessions, groups } = this.#leadership.tables;
-    const ofSessions = sessions.seats.ofHost(host).map(([seat, { flights }]): [number, Given] => [seat, [...(flights?.values() ?? [])]]);
-    return ofSessions.concat(groups.seats.ofHost(host).map(([seat, { loans }]): [number, Given] => [seat, [...loans.values()]]));
+    const ofSessions = sessions.byConnection
+      .ofHost(host)
+      .map(([connectionId, { inflightMessages }]): [number, Given] => [connectionId, [...(inflightMessages?.values() ?? [])]]);
+    return ofSessions.concat(
+      groups.byConnection.ofHost(host).map(([connectionId, { deliveries }]): [number, Given] => [connectionId, [...deliveries.values()]]),
+    );
   }
 }

@@ -2,9 +2,9 @@ import { groupBy } from "../../../../base/algorithms/group-by.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import type { Membership } from "../../state/sessions/steps.js";
+import { coordinatorOf } from "../coordinator-notes.js";
 import { newestPartitionAt } from "../feed/source-ranges.js";
 import { expected } from "../retrying.js";
-import { coordinatorOf } from "../seat-notes.js";
 import { type Leadership, TICK_MS } from "./leadership.js";
 
 const EXPIRED_PER_STEP = 500;
@@ -74,7 +74,8 @@ export class Housekeeping {
 
   *#listOffline(): Generator<Membership> {
     for (const { filter, members } of this.#leadership.tables.groups.byFilter.values()) {
-      for (const { clientId, session, epoch, seat } of members.values()) if (seat === undefined) yield { filter, clientId, session, epoch };
+      for (const { clientId, session, epoch, seat: connectionId } of members.values())
+        if (connectionId === undefined) yield { filter, clientId, session, epoch };
     }
   }
 

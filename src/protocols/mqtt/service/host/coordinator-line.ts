@@ -7,14 +7,14 @@ import type { Timer } from "../../../../base/ports.js";
 import { fromOutcome } from "../../../../server/routing/peer-outcome.js";
 import type { Routing } from "../../../../server/routing/routing.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { SeatRequest } from "../../state/sessions/steps.js";
+import type { HostRequest } from "../../state/sessions/steps.js";
+import { type AnswerTo, type CoordinatorNote, type Given, type HostNote, SESSIONS_LINE } from "../coordinator-notes.js";
 import type { Line } from "../pipes/pipe.js";
 import { pauseAfter } from "../retrying.js";
-import { type AnswerTo, type CoordinatorNote, type Given, type HostNote, SEATS_LINE } from "../seat-notes.js";
-import { seatEnded } from "../session-refusals.js";
+import { evictionError } from "../session-refusals.js";
 
-export interface SeatHolder {
-  /** Repeats all flights or loans after a change of the coordinator. */
+export interface ConnectionHandler {
+  /** Repeats all in-flight messages or shared deliveries after a change of the coordinator. */
   given(given: Given): void;
   end(why: QuireError): void;
 }
@@ -25,14 +25,14 @@ interface Pending {
   wasSent: boolean;
 }
 
-type Arrival = SeatRequest & { readonly kind: "connect" | "join" };
+type Arrival = HostRequest & { readonly kind: "connect" | "join" };
 
-/** The seats of this host at one coordinator. Requests are repeated in their order until a leader has answered them. */
+/** The connections of this host at one coordinator. Requests are repeated in their order until a leader has answered them. */
 export class CoordinatorLine {
   readonly #routing: Routing;
   readonly #partition: ReplicaSetId;
   readonly #host: string;
-  readonly #seats = new Map<number, SeatHolder>();
+  readonly #byConnection = new Map<number, ConnectionHandler>();
   readonly #pending = new InFlightMap<number, Pending>();
   #lastId = 0;
   #line: Line | undefined;
@@ -48,23 +48,23 @@ export class CoordinatorLine {
   }
 
   /**
-   * Takes a seat. `seated` is called before any later note. A request that is given up is never repeated, because it could replace the client's next
+   * Registers a connection. `accepted` is called before any later note. A request that is given up is never repeated, because it could replace the client's next
    * connection.
    *
-   * @param undo gives back a seat that the coordinator may have granted
+   * @param undo ends a connection that the coordinator may have registered
    * @throws QuireError
    */
-  arrive<Request extends Arrival, Holder extends SeatHolder>(
+  arrive<Request extends Arrival, Holder extends ConnectionHandler>(
     request: Request,
-    { undo, signal, seated }: { readonly undo: SeatRequest; readonly signal: AbortSignal; seated(seat: number, answer: AnswerTo<Request>): Holder },
+    { undo, signal, accepted }: { readonly undo: HostRequest; readonly signal: AbortSignal; accepted(connectionId: number, answer: AnswerTo<Request>): Holder },
   ): Promise<Holder> {
     return new Promise((resolve, reject) => {
-      const seat = this.#lastId + 1;
+      const connectionId = this.#lastId + 1;
       const giveUp = (why: unknown): void => {
-        const wasSent = this.#pending.get(seat)?.wasSent;
+        const wasSent = this.#pending.get(connectionId)?.wasSent;
         finish();
-        this.#pending.delete(seat);
-        if (wasSent) this.ask(seat, undo);
+        this.#pending.delete(connectionId);
+        if (wasSent) this.ask(connectionId, undo);
         reject(why);
       };
       const finish = (): void => {
@@ -74,47 +74,47 @@ export class CoordinatorLine {
       signal.throwIfAborted();
       const timer = this.#routing.clock.after(mqttLimits.requestMs, () => giveUp(noAnswer()));
       const unlisten = onAbort(signal, () => giveUp(signal.reason));
-      this.ask(seat, request, (answer) => {
+      this.ask(connectionId, request, (answer) => {
         finish();
         if (answer instanceof QuireError) {
-          // A repeated request can fail although its first copy has taken the seat.
-          if (answer.reason === "DEADLINE") this.ask(seat, undo);
+          // A repeated request can fail although its first copy has registered the connection.
+          if (answer.reason === "DEADLINE") this.ask(connectionId, undo);
           return reject(answer);
         }
-        const holder = seated(seat, answer);
-        this.#seats.set(seat, holder);
+        const holder = accepted(connectionId, answer);
+        this.#byConnection.set(connectionId, holder);
         resolve(holder);
       });
     });
   }
 
   /** `done` is called before any later note is handled. */
-  ask<Request extends SeatRequest>(seat: number, request: Request, done: (answer: AnswerTo<Request> | QuireError) => void = () => {}): void {
-    const note: HostNote = [++this.#lastId, seat, request];
+  ask<Request extends HostRequest>(connectionId: number, request: Request, done: (answer: AnswerTo<Request> | QuireError) => void = () => {}): void {
+    const note: HostNote = [++this.#lastId, connectionId, request];
     this.#pending.set(note[0], { note, done: done as Pending["done"], wasSent: this.#isWelcomed });
     if (this.#isWelcomed) this.#line?.send(note);
     else if (this.#outage === undefined) this.#open();
   }
 
   /** Like `ask`. @throws QuireError */
-  request<Request extends SeatRequest>(seat: number, request: Request): Promise<AnswerTo<Request>> {
-    return new Promise((resolve, reject) => this.ask(seat, request, (answer) => (answer instanceof QuireError ? reject(answer) : resolve(answer))));
+  request<Request extends HostRequest>(connectionId: number, request: Request): Promise<AnswerTo<Request>> {
+    return new Promise((resolve, reject) => this.ask(connectionId, request, (answer) => (answer instanceof QuireError ? reject(answer) : resolve(answer))));
   }
 
-  get seats(): ReadonlyMap<number, SeatHolder> {
-    return this.#seats;
+  get byConnection(): ReadonlyMap<number, ConnectionHandler> {
+    return this.#byConnection;
   }
 
-  /** Passes on no further notes about a seat. */
-  forget(seat: number): void {
-    this.#seats.delete(seat);
+  /** Passes on no further notes about a connection. */
+  forget(connectionId: number): void {
+    this.#byConnection.delete(connectionId);
   }
 
   #open(): void {
     const { lines, stopped } = this.#routing.mqtt;
-    if (stopped.aborted || this.#seats.size + this.#pending.size === 0) return this.#endOutage();
+    if (stopped.aborted || this.#byConnection.size + this.#pending.size === 0) return this.#endOutage();
     this.#beginOutage();
-    this.#line = lines.open(this.#partition, SEATS_LINE, this.#host, {
+    this.#line = lines.open(this.#partition, SESSIONS_LINE, this.#host, {
       receive: (note) => this.#receive(note as CoordinatorNote),
       ended: () => {
         this.#isWelcomed = false;
@@ -129,8 +129,8 @@ export class CoordinatorLine {
     let ticks = 0;
     this.#outage ??= this.#routing.clock.every(heartbeatMs, () => {
       if (++ticks * heartbeatMs < graceMs) return;
-      const why = seatEnded("abandoned");
-      for (const holder of this.#seats.values()) holder.end(why);
+      const why = evictionError("abandoned");
+      for (const holder of this.#byConnection.values()) holder.end(why);
     });
   }
 
@@ -150,24 +150,24 @@ export class CoordinatorLine {
         return pending?.done(fromOutcome(note[2]));
       }
       case "given":
-        return this.#seats.get(note[1])?.given(note[2]);
+        return this.#byConnection.get(note[1])?.given(note[2]);
       case "end":
-        return this.#seats.get(note[1])?.end(seatEnded(note[2]));
+        return this.#byConnection.get(note[1])?.end(evictionError(note[2]));
       default:
         unreachable(note);
     }
   }
 
-  #welcome(seats: ReadonlyMap<number, Given>): void {
+  #welcome(byConnection: ReadonlyMap<number, Given>): void {
     this.#endOutage();
     this.#isWelcomed = true;
     for (const pending of this.#pending.values()) {
       pending.wasSent = true;
       this.#line?.send(pending.note);
     }
-    for (const [seat, holder] of this.#seats) {
-      const given = seats.get(seat);
-      if (given === undefined) holder.end(seatEnded("abandoned"));
+    for (const [connectionId, holder] of this.#byConnection) {
+      const given = byConnection.get(connectionId);
+      if (given === undefined) holder.end(evictionError("abandoned"));
       else holder.given(given);
     }
   }

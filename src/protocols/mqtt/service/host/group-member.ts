@@ -1,9 +1,9 @@
 import type { QuireError } from "../../../../base/errors.js";
 import { withoutShare } from "../../model/names.js";
 import { type Grant, grantedQos } from "../../model/subscription.js";
-import type { Cut, Loan } from "../../state/sessions/steps.js";
+import type { Cut, SharedDelivery } from "../../state/sessions/steps.js";
 import { expected } from "../retrying.js";
-import type { CoordinatorLine, SeatHolder } from "./coordinator-line.js";
+import type { ConnectionHandler, CoordinatorLine } from "./coordinator-line.js";
 import { Outgoing } from "./outgoing.js";
 import type { Sender } from "./sender.js";
 import type { SessionParts } from "./session-parts.js";
@@ -16,19 +16,19 @@ export interface Sharing {
 }
 
 /**
- * One shared subscription of a connection. A loan with QoS 1 returns to the group if the connection ends. One with QoS 0 or 2 is claimed first, because
+ * One shared subscription of a connection. A shared delivery with QoS 1 returns to the group if the connection ends. One with QoS 0 or 2 is claimed first, because
  * nobody else may get it. With QoS 2 it then moves into a stored session, which completes it on any broker.
  */
-export class GroupMember implements SeatHolder {
+export class GroupMember implements ConnectionHandler {
   readonly sharing: Sharing;
   readonly #line: CoordinatorLine;
-  readonly #seat: number;
-  #loans: Loan[] = [];
-  #lastLoan = 0;
+  readonly #connectionId: number;
+  #deliveries: SharedDelivery[] = [];
+  #lastSerial = 0;
   #settled: number[] = [];
   #isTaking = false;
   #hasLeft = false;
-  /** Pending while loans are being claimed. Leaving then would lose them. */
+  /** Pending while shared deliveries are being claimed. Leaving then would lose them. */
   #claiming: Promise<unknown> | undefined;
 
   /** @param knownCut where the group begins if it is new. Default: the present ends of its sources. @throws QuireError */
@@ -39,20 +39,24 @@ export class GroupMember implements SeatHolder {
     const cut = knownCut ?? (await host.routing.mqtt.ranges.cutFor([withoutShare(filter)]));
     return await line.arrive(
       { kind: "join", filter, clientId, session: serial, epoch, isStored, window: inflightMax, cut },
-      { undo: { kind: "leave", stays: isStored }, signal: call.signal, seated: (seat, loans) => new GroupMember(sharing, line, seat, loans) },
+      {
+        undo: { kind: "leave", stays: isStored },
+        signal: call.signal,
+        accepted: (connectionId, deliveries) => new GroupMember(sharing, line, connectionId, deliveries),
+      },
     );
   }
 
-  private constructor(sharing: Sharing, line: CoordinatorLine, seat: number, loans: readonly Loan[]) {
+  private constructor(sharing: Sharing, line: CoordinatorLine, connectionId: number, deliveries: readonly SharedDelivery[]) {
     this.sharing = sharing;
     this.#line = line;
-    this.#seat = seat;
-    this.given(loans);
+    this.#connectionId = connectionId;
+    this.given(deliveries);
   }
 
-  given(loans: readonly Loan[]): void {
-    this.#loans.push(...loans.filter(({ serial }) => serial > this.#lastLoan));
-    this.#lastLoan = this.#loans.at(-1)?.serial ?? this.#lastLoan;
+  given(deliveries: readonly SharedDelivery[]): void {
+    this.#deliveries.push(...deliveries.filter(({ serial }) => serial > this.#lastSerial));
+    this.#lastSerial = this.#deliveries.at(-1)?.serial ?? this.#lastSerial;
     if (!this.#isTaking) this.#takeAll().catch((thrown: unknown) => this.end(expected(thrown)));
   }
 
@@ -65,51 +69,51 @@ export class GroupMember implements SeatHolder {
     this.#hasLeft = true;
     await this.#claiming?.catch(expected);
     this.#flush();
-    this.#line.forget(this.#seat);
-    await this.#line.request(this.#seat, { kind: "leave", stays }).catch(expected);
+    this.#line.forget(this.#connectionId);
+    await this.#line.request(this.#connectionId, { kind: "leave", stays }).catch(expected);
   }
 
   async #takeAll(): Promise<void> {
     const { session, sender, filter } = this.sharing;
     const { cache } = session.host.routing.mqtt;
     this.#isTaking = true;
-    while (this.#loans.length > 0) {
+    while (this.#deliveries.length > 0) {
       await sender.turn();
-      const loans = this.#loans.splice(0);
+      const deliveries = this.#deliveries.splice(0);
       const qos: number[] = [];
-      for (const loan of loans) qos.push(Math.min(grantedQos(this.sharing.grant), (cache.find(loan) ?? (await cache.load(loan)))?.qos ?? 1));
+      for (const delivery of deliveries) qos.push(Math.min(grantedQos(this.sharing.grant), (cache.find(delivery) ?? (await cache.load(delivery)))?.qos ?? 1));
       // A member without the permission would swallow its share of the messages.
       await session.access.require("read", filter);
       if (this.#hasLeft || session.hasEnded) return;
-      this.#claiming = this.#take(loans, qos);
+      this.#claiming = this.#take(deliveries, qos);
       await this.#claiming;
     }
     this.#isTaking = false;
   }
 
-  async #take(loans: readonly Loan[], qos: readonly number[]): Promise<void> {
+  async #take(deliveries: readonly SharedDelivery[], qos: readonly number[]): Promise<void> {
     const { session, sender, filter, grant } = this.sharing;
-    const claimed = loans.filter((_, at) => qos[at] !== 1).map(({ serial }) => serial);
-    if (claimed.length > 0) await this.#line.request(this.#seat, { kind: "claim", loans: claimed });
-    const adopted = session.isStored ? loans.filter((_, at) => qos[at] === 2) : [];
-    for (const [at, loan] of loans.entries()) {
+    const claimed = deliveries.filter((_, at) => qos[at] !== 1).map(({ serial }) => serial);
+    if (claimed.length > 0) await this.#line.request(this.#connectionId, { kind: "claim", loans: claimed });
+    const adopted = session.isStored ? deliveries.filter((_, at) => qos[at] === 2) : [];
+    for (const [at, delivery] of deliveries.entries()) {
       if (session.isStored && qos[at] === 2) continue;
-      const outgoing = new Outgoing(loan.source, loan.offset, [grant]);
-      outgoing.settle = () => this.#settle(loan);
+      const outgoing = new Outgoing(delivery.source, delivery.offset, [grant]);
+      outgoing.settle = () => this.#settle(delivery);
       // An earlier connection may have sent it.
-      if (loan.isClaimed && qos[at] === 0) this.#settle(loan);
+      if (delivery.isClaimed && qos[at] === 0) this.#settle(delivery);
       else sender.add(outgoing);
     }
-    if (adopted.length > 0) await session.line.request(session.seat, { kind: "adopt", filter, loans: adopted });
-    for (const loan of adopted) this.#settle(loan);
+    if (adopted.length > 0) await session.line.request(session.connectionId, { kind: "adopt", filter, loans: adopted });
+    for (const delivery of adopted) this.#settle(delivery);
   }
 
-  #settle({ serial }: Loan): void {
+  #settle({ serial }: SharedDelivery): void {
     if (this.#settled.push(serial) === 1) this.sharing.session.host.routing.clock.soon(() => this.#flush());
   }
 
   #flush(): void {
-    if (this.#settled.length > 0) this.#line.ask(this.#seat, { kind: "settle", loans: this.#settled });
+    if (this.#settled.length > 0) this.#line.ask(this.#connectionId, { kind: "settle", loans: this.#settled });
     this.#settled = [];
   }
 }

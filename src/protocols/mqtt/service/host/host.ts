@@ -8,10 +8,10 @@ import type { Routing } from "../../../../server/routing/routing.js";
 import { NameAccess } from "../../../../server/security/name-access.js";
 import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { SeatId, Will } from "../../state/sessions/steps.js";
+import type { ConnectionId, Will } from "../../state/sessions/steps.js";
+import { type Connected, coordinatorOf, pendingPublishOf } from "../coordinator-notes.js";
 import { nameRefusal, preparedHome, sizeRefusal, tooLarge } from "../message-checks.js";
 import { retrying } from "../retrying.js";
-import { type Connected, coordinatorOf, parcelOf } from "../seat-notes.js";
 import type { Session, SessionClient, SessionRequest, Sessions } from "../session-port.js";
 import { CoordinatorLine } from "./coordinator-line.js";
 import { FanOut } from "./fan-out.js";
@@ -53,13 +53,13 @@ export class Host implements Sessions, HostParts {
     const will = await this.#willOf(request, access);
     const line = this.lineOf(clientId);
     let state: Connected | undefined;
-    const seated = (seat: number, connected: Connected): HostedSession => {
+    const accepted = (connectionId: number, connected: Connected): HostedSession => {
       state = connected;
-      return new HostedSession({ host: this, client, access, line, seat }, request, connected);
+      return new HostedSession({ host: this, client, access, line, connectionId }, request, connected);
     };
     const session = await line.arrive(
       { kind: "connect", clientId, user: call.caller.principal ?? "", cleanStart, expiryMs, window: inflightMax, will, arrivedMs },
-      { undo: { kind: "disconnect", sendsWill: "if owed" }, signal, seated },
+      { undo: { kind: "disconnect", sendsWill: "if owed" }, signal, accepted },
     );
     try {
       await session.resume(state as Connected);
@@ -86,11 +86,11 @@ export class Host implements Sessions, HostParts {
   }
 
   *all(): Generator<HostedSession> {
-    for (const { seats } of this.#lines.values()) for (const holder of seats.values()) if (holder instanceof HostedSession) yield holder;
+    for (const { byConnection } of this.#lines.values()) for (const holder of byConnection.values()) if (holder instanceof HostedSession) yield holder;
   }
 
-  at(coordinator: ReplicaSetId, { host, seat }: SeatId): HostedSession | undefined {
-    const holder = this.#lines.get(coordinator)?.seats.get(seat);
+  at(coordinator: ReplicaSetId, { host, seat: connectionId }: ConnectionId): HostedSession | undefined {
+    const holder = this.#lines.get(coordinator)?.byConnection.get(connectionId);
     return host === this.#id && holder instanceof HostedSession ? holder : undefined;
   }
 
@@ -112,6 +112,6 @@ export class Host implements Sessions, HostParts {
     const refusal = nameRefusal(this.routing, name) ?? sizeRefusal(this.routing, await preparedHome(this.routing, name), bytes);
     if (refusal !== undefined) throw refusal;
     await access.require("write", name);
-    return { ...parcelOf(name, record), caller: authorOf(call.caller), delayMs: will.delayMs };
+    return { ...pendingPublishOf(name, record), caller: authorOf(call.caller), delayMs: will.delayMs };
   }
 }

@@ -5,12 +5,12 @@ import type { MqttClient, MqttSubscription } from "../../model/descriptions.js";
 import type { Message, Qos } from "../../model/message.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import { optionsOf, type SubscriptionRequest } from "../../model/subscription.js";
-import type { Flight } from "../../state/sessions/steps.js";
+import type { InflightMessage } from "../../state/sessions/steps.js";
+import type { Connected, Given } from "../coordinator-notes.js";
 import { expected } from "../retrying.js";
-import type { Connected, Given } from "../seat-notes.js";
 import type { Session, SessionClient, SessionClosing, SessionRequest } from "../session-port.js";
-import { leftBehind, seatEnded } from "../session-refusals.js";
-import type { CoordinatorLine, SeatHolder } from "./coordinator-line.js";
+import { evictionError, leftBehind } from "../session-refusals.js";
+import type { ConnectionHandler, CoordinatorLine } from "./coordinator-line.js";
 import type { Acknowledgement } from "./packet-window.js";
 import { Publisher } from "./publisher.js";
 import { Sender } from "./sender.js";
@@ -18,7 +18,7 @@ import type { HostParts, SessionParts } from "./session-parts.js";
 import { Subscriptions } from "./subscriptions.js";
 
 /** A session during one connection. It creates its parts at their first use, because most devices only publish or only subscribe. */
-export class HostedSession implements Session, SessionParts, SeatHolder {
+export class HostedSession implements Session, SessionParts, ConnectionHandler {
   readonly host: HostParts;
   readonly client: SessionClient;
   readonly call: SessionCall;
@@ -27,7 +27,7 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
   readonly inflightMax: number;
   readonly queuedMax: number;
   readonly line: CoordinatorLine;
-  readonly seat: number;
+  readonly connectionId: number;
   readonly serial: number;
   readonly epoch: number;
   readonly repeatsThrough: number;
@@ -44,8 +44,8 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
   #sender: Sender | undefined;
   #subscriptions: Subscriptions | undefined;
 
-  constructor(parts: Pick<SessionParts, "host" | "client" | "access" | "line" | "seat">, request: SessionRequest, connected: Connected) {
-    ({ host: this.host, client: this.client, access: this.access, line: this.line, seat: this.seat } = parts);
+  constructor(parts: Pick<SessionParts, "host" | "client" | "access" | "line" | "connectionId">, request: SessionRequest, connected: Connected) {
+    ({ host: this.host, client: this.client, access: this.access, line: this.line, connectionId: this.connectionId } = parts);
     ({ call: this.call, clientId: this.clientId, inflightMax: this.inflightMax, queuedMax: this.queuedMax } = request);
     ({ session: this.serial, epoch: this.epoch, repeatsThrough: this.repeatsThrough, isPresent: this.isPresent } = connected);
     this.#expiryMs = request.expiryMs;
@@ -67,8 +67,8 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
     this.#sender?.pump();
   }
 
-  given(flights: Given): void {
-    if (flights.length > 0) this.#sending().addFlights(flights as readonly Flight[]);
+  given(inflightMessages: Given): void {
+    if (inflightMessages.length > 0) this.#sending().addInflight(inflightMessages as readonly InflightMessage[]);
   }
 
   end(why: QuireError): void {
@@ -139,7 +139,7 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
   close(closing: SessionClosing): Promise<void> {
     [this.hasEnded, this.isRunning] = [true, false];
     this.#closed ??= new Promise((resolve) => {
-      const timer = this.host.routing.clock.after(mqttLimits.graceMs, () => resolve(this.#publisher?.giveUp(seatEnded("abandoned"))));
+      const timer = this.host.routing.clock.after(mqttLimits.graceMs, () => resolve(this.#publisher?.giveUp(evictionError("abandoned"))));
       void this.#close(closing).then(() => resolve(timer.cancel()));
     });
     return this.#closed;
@@ -147,17 +147,17 @@ export class HostedSession implements Session, SessionParts, SeatHolder {
 
   /** The will follows the last messages. A postponed one is left to the coordinator, which soon misses this broker. */
   async #close({ will, expiryMs }: SessionClosing): Promise<void> {
-    const { line, seat } = this;
+    const { line, connectionId } = this;
     this.#sender?.close(this.#endReason?.reason === "BUFFER_FULL" ? "slow_subscriber" : "session_ended");
     const leaving = this.#subscriptions?.close(this.#expiryMs > 0 && expiryMs !== 0);
     // Clients could otherwise leave a message behind with each of any number of connections.
     if (this.host.memory.publishingBytes > 2 * mqttLimits.publishingBytesPerBroker) this.#publisher?.giveUp(leftBehind());
     await this.#publisher?.settled();
-    line.forget(seat);
+    line.forget(connectionId);
     const last =
       will === "postpone"
-        ? line.request(seat, { kind: "unsubscribe", filters: [] })
-        : line.request(seat, { kind: "disconnect", sendsWill: will === "send" && (this.#hasStarted || "if owed"), expiryMs });
+        ? line.request(connectionId, { kind: "unsubscribe", filters: [] })
+        : line.request(connectionId, { kind: "disconnect", sendsWill: will === "send" && (this.#hasStarted || "if owed"), expiryMs });
     await Promise.all([last.catch(expected), leaving]);
   }
 

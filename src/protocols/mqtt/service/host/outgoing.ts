@@ -1,7 +1,7 @@
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { StoredMessage } from "../../model/message.js";
 import type { Grant } from "../../model/subscription.js";
-import type { Flight, Place } from "../../state/sessions/steps.js";
+import type { InflightMessage, Place } from "../../state/sessions/steps.js";
 
 /** A message on its way to one client. It usually has only a place, so a slow subscriber keeps no payloads in memory. */
 export class Outgoing implements Place {
@@ -12,8 +12,8 @@ export class Outgoing implements Place {
   message: StoredMessage | null | undefined;
   isRetained = false;
   /** Set if the coordinator has chosen the packet id. */
-  flight: Flight | undefined;
-  /** For a loan: called when the client has the message, or will never get it. */
+  inflight: InflightMessage | undefined;
+  /** For a shared delivery: called when the client has the message, or will never get it. */
   settle: (() => void) | undefined;
   /** What the message waits for. `commit` is between PUBREC and PUBREL. */
   awaits: "turn" | "puback" | "pubrec" | "commit" | "pubcomp" | "nothing" = "turn";

@@ -1,6 +1,6 @@
 import { without } from "../../../../base/algorithms/without.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { Flight } from "../../state/sessions/steps.js";
+import type { InflightMessage } from "../../state/sessions/steps.js";
 import { packetIdOf } from "../../state/sessions/stored-session.js";
 import type { Session } from "../session-port.js";
 import type { Outgoing } from "./outgoing.js";
@@ -15,7 +15,7 @@ const isUnanswered = (outgoing: Outgoing | undefined): boolean => outgoing?.awai
 /** The packet ids of the deliveries to one client, and their acknowledgements. */
 export class PacketWindow {
   readonly #session: SessionParts;
-  /** Also has the flights that wait for their turn, because a client may acknowledge what its former connection has received. */
+  /** Also has the in-flight messages that wait for their turn, because a client may acknowledge what its former connection has received. */
   #byId: Map<number, Outgoing> | undefined;
   #sent = 0;
   #lastId = 0;
@@ -52,16 +52,16 @@ export class PacketWindow {
     if (this.#byId !== undefined && !this.#isReading) this.#overdue = [...this.#byId.values()].find(isUnanswered);
   }
 
-  isRepeated({ flight }: Outgoing): boolean {
-    return flight !== undefined && flight.serial <= this.#session.repeatsThrough;
+  isRepeated({ inflight }: Outgoing): boolean {
+    return inflight !== undefined && inflight.serial <= this.#session.repeatsThrough;
   }
 
   expect(outgoing: Outgoing, packetId: number): void {
     this.#byId = (this.#byId ?? new Map()).set(packetId, outgoing);
   }
 
-  idFor({ flight }: Outgoing): number {
-    if (flight !== undefined) return packetIdOf(flight.serial);
+  idFor({ inflight }: Outgoing): number {
+    if (inflight !== undefined) return packetIdOf(inflight.serial);
     const first = this.#session.isStored ? mqttLimits.storedPacketIdMax + 1 : 1;
     do this.#lastId = this.#lastId === 0xffff ? first : Math.max(first, this.#lastId + 1);
     while (this.#byId?.has(this.#lastId));
@@ -77,14 +77,14 @@ export class PacketWindow {
   acknowledge(packet: Acknowledgement, packetId: number): boolean {
     const outgoing = this.#byId?.get(packetId);
     if (outgoing === undefined) return false;
-    const { awaits, flight } = outgoing;
+    const { awaits, inflight } = outgoing;
     const isEarly = awaits === "turn" && this.isRepeated(outgoing);
     if (packet === "pubrec") {
       if (awaits === "puback" || (awaits === "turn" && !isEarly)) return false;
       if (awaits !== "commit") this.release(outgoing, packetId);
       return true;
     }
-    if (isEarly ? (packet === "pubcomp") !== (flight?.isReleased === true) : awaits !== (packet === "refusal" ? "pubrec" : packet)) return false;
+    if (isEarly ? (packet === "pubcomp") !== (inflight?.isReleased === true) : awaits !== (packet === "refusal" ? "pubrec" : packet)) return false;
     this.#byId = without(this.#byId, packetId);
     this.finish(outgoing, "finished");
     return true;
@@ -92,21 +92,21 @@ export class PacketWindow {
 
   /** Sends PUBREL, after which the client forgets the id. A successor would otherwise repeat the PUBLISH, so the coordinator must know first. */
   release(outgoing: Outgoing, packetId: number): void {
-    const { flight } = outgoing;
-    const mustCommit = flight !== undefined && flight.isReleased !== true;
+    const { inflight } = outgoing;
+    const mustCommit = inflight !== undefined && inflight.isReleased !== true;
     this.#await(outgoing, mustCommit ? "commit" : "pubcomp");
-    if (mustCommit) this.#report("released", flight);
+    if (mustCommit) this.#report("released", inflight);
     else if (this.#session.isRunning) this.#session.client.release(packetId);
   }
 
   finish(outgoing: Outgoing, how: "finished" | "lost"): void {
-    const { flight, awaits, settle } = outgoing;
+    const { inflight, awaits, settle } = outgoing;
     if (awaits !== "turn") this.#sent -= 1;
     outgoing.awaits = "nothing";
     settle?.();
-    if (flight === undefined) return;
-    this.#byId = without(this.#byId, packetIdOf(flight.serial));
-    this.#report(how, flight);
+    if (inflight === undefined) return;
+    this.#byId = without(this.#byId, packetIdOf(inflight.serial));
+    this.#report(how, inflight);
   }
 
   /** Tells the coordinator now. */
@@ -114,11 +114,11 @@ export class PacketWindow {
     const [session, progress] = [this.#session, this.#progress];
     if (progress === undefined) return;
     this.#progress = undefined;
-    session.line.ask(session.seat, { kind: "acknowledge", ...progress }, (error) => {
+    session.line.ask(session.connectionId, { kind: "acknowledge", ...progress }, (error) => {
       if (error !== null) return session.end(error);
       for (const packetId of progress.released.map(packetIdOf)) {
         const outgoing = this.#byId?.get(packetId) as Outgoing;
-        (outgoing.flight as Flight).isReleased = true;
+        (outgoing.inflight as InflightMessage).isReleased = true;
         this.release(outgoing, packetId);
       }
     });
@@ -130,7 +130,7 @@ export class PacketWindow {
     outgoing.message = undefined;
   }
 
-  #report(kind: keyof Progress, { serial }: Flight): void {
+  #report(kind: keyof Progress, { serial }: InflightMessage): void {
     if (this.#progress === undefined) this.#session.host.routing.clock.soon(() => this.flush());
     this.#progress ??= { released: [], finished: [], lost: [] };
     this.#progress[kind].push(serial);

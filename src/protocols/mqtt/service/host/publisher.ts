@@ -5,10 +5,10 @@ import type { Message } from "../../model/message.js";
 import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import { jobOfExpiry } from "../../model/subscriber-options.js";
+import { pendingPublishOf } from "../coordinator-notes.js";
 import type { Source } from "../mappings-port.js";
 import { nameRefusal, preparedHome, sizeRefusal, tooLarge } from "../message-checks.js";
 import { expected } from "../retrying.js";
-import { parcelOf } from "../seat-notes.js";
 import type { LaneRecord, LaneWriter } from "./publish-lanes.js";
 import type { SessionParts } from "./session-parts.js";
 
@@ -168,7 +168,7 @@ export class Publisher implements LaneWriter {
   }
 
   #send(publish: Publish, lane: Source | undefined): void {
-    const { host, line, seat } = this.#session;
+    const { host, line, connectionId } = this.#session;
     const { packetId, message, record } = publish;
     if (packetId !== 0) this.#occupy(packetId);
     if (lane !== undefined) {
@@ -176,18 +176,18 @@ export class Publisher implements LaneWriter {
       return host.lanes.add(lane, publish);
     }
     this.#inOutbox += 1;
-    line.ask(seat, { kind: "receive", packetId, parcel: parcelOf(message.name, record) }, (error) => {
+    line.ask(connectionId, { kind: "receive", packetId, parcel: pendingPublishOf(message.name, record) }, (error) => {
       this.#inOutbox -= 1;
       this.#answered(publish, error ?? undefined);
     });
   }
 
   #release({ packetId, done }: Release): void {
-    const { isStored, line, seat } = this.#session;
+    const { isStored, line, connectionId } = this.#session;
     const wasKnown = this.#receivedIds?.delete(packetId) ?? false;
     if (!isStored) return done(wasKnown);
     this.#occupy(packetId);
-    line.ask(seat, { kind: "release", packetId }, (outcome) => {
+    line.ask(connectionId, { kind: "release", packetId }, (outcome) => {
       this.#busyIds?.delete(packetId);
       // After a failover, the id may be unknown because the first attempt has released it. Clients take 0x92 for a failure, and would publish again.
       if (outcome instanceof QuireError) this.#fail(outcome);
@@ -230,7 +230,7 @@ export class Publisher implements LaneWriter {
 
 /** The limits that a topic with large records does not raise. */
 function largeRefusal({ bytes, message: { payload } }: Publish, needsOutbox: boolean): QuireError | undefined {
-  if (needsOutbox && bytes > limits.batchBytes) return tooLarge(bytes, limits.batchBytes, "for QoS 2 in a lasting session; use QoS 1");
+  if (needsOutbox && bytes > limits.batchBytes) return tooLarge(bytes, limits.batchBytes, "for QoS 2 in a persistent session; use QoS 1");
   const limit = limits.keyAndHeadersBytes;
   return bytes - payload.length > limit ? tooLarge(bytes, limit, "without the payload; send fewer properties") : undefined;
 }

@@ -81,7 +81,7 @@ export class RetainedScans {
 
   /** The progress is committed first, so the next connection repeats no message with QoS 0 and misses no other. */
   #bind(owed: OwedScan, source: ReplicaSetId, { messages, next }: RetainedPage): Promise<void> {
-    const { line, seat } = this.#session;
+    const { line, connectionId } = this.#session;
     const needsId = ({ qos }: StoredMessage): boolean => qos > 0 && grantedQos(owed.grant) > 0;
     const liveFrom = owed.liveCut.find(([id]) => id === source)?.[1] ?? Number.POSITIVE_INFINITY;
     const found = messages.filter(needsId).map(({ name, offset }) => [name, offset] as const);
@@ -98,7 +98,7 @@ export class RetainedScans {
     } as const;
     this.#sender.page = messages;
     return new Promise((resolve, reject) => {
-      line.ask(seat, request, (scan) => {
+      line.ask(connectionId, request, (scan) => {
         this.#sender.page = undefined;
         if (scan instanceof QuireError) reject(scan);
         else resolve(this.#send(owed, source, rest, scan));

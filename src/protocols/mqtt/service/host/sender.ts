@@ -7,7 +7,7 @@ import { type DropReason, isRequested } from "../../model/losses.js";
 import type { StoredMessage } from "../../model/message.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import { type Grant, grantedQos } from "../../model/subscription.js";
-import type { Flight } from "../../state/sessions/steps.js";
+import type { InflightMessage } from "../../state/sessions/steps.js";
 import { packetIdOf } from "../../state/sessions/stored-session.js";
 import { expected } from "../retrying.js";
 import { deliveryOf, remainingSeconds } from "./delivery-of.js";
@@ -23,7 +23,7 @@ const weightOf = (queued: Outgoing | (() => void)): number => (typeof queued ===
 /** Sends the messages for one client in their order, as fast as its socket, its window and its quota allow. */
 export class Sender implements LiveSubscriber {
   readonly window: PacketWindow;
-  /** The retained messages whose flights are about to arrive. */
+  /** The retained messages that the coordinator is about to bind to packet ids. */
   page: readonly StoredMessage[] | undefined;
   /** The messages that retention or a limit has removed during this connection. */
   lost = 0;
@@ -34,7 +34,7 @@ export class Sender implements LiveSubscriber {
   #held: Outgoing[] | undefined;
   #holds = 0;
   #weight = 0;
-  #lastFlight = 0;
+  #lastInflightSerial = 0;
   #isBusy = false;
   #outflow: CallOutflow | undefined;
 
@@ -57,16 +57,16 @@ export class Sender implements LiveSubscriber {
     (this.#held ?? this.#queue).push(outgoing);
   }
 
-  /** Ignores the flights that it has already. Released ones go first, because a PUBREL must not wait behind a message for which the window has no room. */
-  addFlights(flights: readonly Flight[]): void {
-    const fresh = flights.filter(({ serial }) => serial > this.#lastFlight);
-    this.#lastFlight = fresh.at(-1)?.serial ?? this.#lastFlight;
-    for (const flight of fresh.sort((a, b) => Number(b.isReleased === true) - Number(a.isReleased === true))) {
-      const outgoing = new Outgoing(flight.source, flight.offset, flight.grants);
-      outgoing.flight = flight;
-      outgoing.isRetained = flight.retainedName !== undefined;
-      outgoing.message = this.page?.find(({ name, offset }) => offset === flight.offset && name === flight.retainedName);
-      this.window.expect(outgoing, packetIdOf(flight.serial));
+  /** Ignores the in-flight messages that it has already. Released ones go first, because a PUBREL must not wait behind a message for which the window has no room. */
+  addInflight(inflightMessages: readonly InflightMessage[]): void {
+    const fresh = inflightMessages.filter(({ serial }) => serial > this.#lastInflightSerial);
+    this.#lastInflightSerial = fresh.at(-1)?.serial ?? this.#lastInflightSerial;
+    for (const inflight of fresh.sort((a, b) => Number(b.isReleased === true) - Number(a.isReleased === true))) {
+      const outgoing = new Outgoing(inflight.source, inflight.offset, inflight.grants);
+      outgoing.inflight = inflight;
+      outgoing.isRetained = inflight.retainedName !== undefined;
+      outgoing.message = this.page?.find(({ name, offset }) => offset === inflight.offset && name === inflight.retainedName);
+      this.window.expect(outgoing, packetIdOf(inflight.serial));
       this.add(outgoing);
     }
   }
@@ -103,7 +103,7 @@ export class Sender implements LiveSubscriber {
     this.#isBusy = true;
     for (let next = this.#queue.at(0); next !== undefined && this.#session.isRunning; next = this.#queue.at(0)) {
       if (typeof next === "function") next();
-      else if (next.awaits === "turn" && next.flight?.isReleased) this.window.release(next, this.window.idFor(next));
+      else if (next.awaits === "turn" && next.inflight?.isReleased) this.window.release(next, this.window.idFor(next));
       else if (next.awaits === "turn") {
         if (!this.#maySend()) break;
         const message = next.message === undefined ? routing.mqtt.cache.find(next) : next.message;
@@ -115,7 +115,7 @@ export class Sender implements LiveSubscriber {
     this.#isBusy = false;
   }
 
-  /** Counts the messages that end with the connection. Coordinators keep the flights and the loans. */
+  /** Counts the messages that end with the connection. Coordinators keep the in-flight messages and the shared deliveries. */
   close(reason: DropReason): void {
     const { host, clientId } = this.#session;
     let lost = this.#held?.length ?? 0;
@@ -123,7 +123,7 @@ export class Sender implements LiveSubscriber {
     this.#held = undefined;
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
       if (typeof next === "function") next();
-      else if (next.flight === undefined && next.settle === undefined && !next.isRetained) lost += 1;
+      else if (next.inflight === undefined && next.settle === undefined && !next.isRetained) lost += 1;
     }
     host.routing.mqtt.dropped.count(reason, lost, { clientId });
     const { stalledAt } = this.window;
@@ -199,7 +199,7 @@ export class Sender implements LiveSubscriber {
     const qos = deliveryOf(message, grants, clientId)?.qos;
     if (qos !== undefined) this.#drop("slow_subscriber");
     if (qos === undefined || qos === 0) return;
-    const remedy = "read faster, or use a lasting session, whose backlog stays on disk";
+    const remedy = "read faster, or use a persistent session, whose backlog stays on disk";
     this.#session.end(
       new QuireError("BUFFER_FULL", `${limit} messages wait for this client, which is the limit (mqtt.queuedMax); ${remedy}`, { details: { limit } }),
     );
@@ -224,10 +224,10 @@ export class Sender implements LiveSubscriber {
 
   async #read(outgoing: Outgoing): Promise<StoredMessage | undefined> {
     const { cache, mappings } = this.#session.host.routing.mqtt;
-    const { offset, flight } = outgoing;
-    const source = flight?.retainedName === undefined ? undefined : mappings.sources().find(({ id }) => id === outgoing.source);
+    const { offset, inflight } = outgoing;
+    const source = inflight?.retainedName === undefined ? undefined : mappings.sources().find(({ id }) => id === outgoing.source);
     for (let after: string | undefined = ""; source !== undefined && after !== undefined; ) {
-      const page = await retainedPage(this.#session, { source, filter: flight?.retainedName as string, before: Math.max(0, offset + 1), after, countMax: 1 });
+      const page = await retainedPage(this.#session, { source, filter: inflight?.retainedName as string, before: Math.max(0, offset + 1), after, countMax: 1 });
       if (page.messages.length > 0) return page.messages[0];
       after = page.next;
     }

@@ -34,11 +34,11 @@ export interface SessionParts {
   readonly inflightMax: number;
   readonly queuedMax: number;
   readonly line: CoordinatorLine;
-  readonly seat: number;
+  readonly connectionId: number;
   /** The epoch in which the session began, and that of the connection. */
   readonly serial: number;
   readonly epoch: number;
-  /** An earlier connection may have sent the flights up to this serial. */
+  /** An earlier connection may have sent the in-flight messages up to this serial. */
   readonly repeatsThrough: number;
   /** Whether the coordinator keeps the subscriptions and packet ids. Otherwise they end with the connection, and only this broker has them. */
   readonly isStored: boolean;

@@ -6,9 +6,9 @@ import { mqttLimits } from "../../model/mqtt-limits.js";
 import { isShared } from "../../model/names.js";
 import { type Grant, type SubscriptionRequest, toGrant } from "../../model/subscription.js";
 import type { Cut, Subscribing } from "../../state/sessions/steps.js";
+import type { Answers, Connected } from "../coordinator-notes.js";
 import { textRefusal } from "../message-checks.js";
 import { expected } from "../retrying.js";
-import type { Answers, Connected } from "../seat-notes.js";
 import { coordinatorFull } from "../session-refusals.js";
 import { GroupMember } from "./group-member.js";
 import { RetainedScans } from "./retained-scans.js";
@@ -82,7 +82,7 @@ export class Subscriptions {
   }
 
   async unsubscribe(given: readonly string[]): Promise<boolean[]> {
-    const { isStored, line, seat } = this.#session;
+    const { isStored, line, connectionId } = this.#session;
     const haveExisted = given.map((filter) => this.#remove(filter));
     const filters = given.filter((_, at) => haveExisted[at]);
     for (const filter of filters) {
@@ -90,7 +90,7 @@ export class Subscriptions {
       this.#members = without(this.#members, filter);
       await member?.leave(false);
     }
-    if (isStored && filters.length > 0) await line.request(seat, { kind: "unsubscribe", filters });
+    if (isStored && filters.length > 0) await line.request(connectionId, { kind: "unsubscribe", filters });
     return haveExisted;
   }
 
@@ -121,8 +121,8 @@ export class Subscriptions {
   }
 
   async #store(filters: readonly Subscribing[], cut: Cut, mappingsVersion: number): Promise<Answers["subscribe"]> {
-    const { isStored, line, seat } = this.#session;
-    if (isStored && filters.length > 0) return await line.request(seat, { kind: "subscribe", filters, cut, mappingsVersion });
+    const { isStored, line, connectionId } = this.#session;
+    if (isStored && filters.length > 0) return await line.request(connectionId, { kind: "subscribe", filters, cut, mappingsVersion });
     return {
       refused: [],
       scans: filters.flatMap(([filter, , wantsRetained]) => (wantsRetained ? [{ serial: 0, filter, cut, after: "", mappingsVersion }] : [])),

@@ -36,7 +36,7 @@ export class LineCalls implements LeaderCalls {
       const { clock, view } = this.#routing;
       const remainingMs = countdown(clock, timeoutMs);
       // The view of the asked broker may lack a new topic.
-      const isFinal = (error: QuireError): boolean => remainingMs() === 0 || view.partitionOf(partition) === undefined || isLasting(error);
+      const isFinal = (error: QuireError): boolean => remainingMs() === 0 || view.partitionOf(partition) === undefined || isPermanent(error);
       const open = (events: LineEvents): Line => this.#lines.open(partition, kind, request, events);
       return retrying(this.#routing, this.#stopped, () => this.#ask(open, kind, remainingMs()) as Promise<Answer>, isFinal);
     };
@@ -63,4 +63,4 @@ export class LineCalls implements LeaderCalls {
   }
 }
 
-const isLasting = (error: QuireError): boolean => error.retry === "never" && error.reason !== "REPLICA_FAILED" && !isMissing(error);
+const isPermanent = (error: QuireError): boolean => error.retry === "never" && error.reason !== "REPLICA_FAILED" && !isMissing(error);

@@ -4,12 +4,12 @@ import { mqttLimits } from "../../model/mqtt-limits.js";
 import { isShared } from "../../model/names.js";
 import type { Backlogs } from "./backlogs.js";
 import { bytesOf, bytesOfFilter, type Ledger } from "./ledger.js";
-import type { Flight, Refusal, ScanProgress, StepOf } from "./steps.js";
+import type { InflightMessage, Refusal, ScanProgress, StepOf } from "./steps.js";
 import { packetIdOf, type StoredSession } from "./stored-session.js";
 
-type Unbound = Omit<Flight, "serial">;
+type Unbound = Omit<InflightMessage, "serial">;
 
-/** A flight with many subscriptions or a long name counts as several. */
+/** An in-flight message with many subscriptions or a long name counts as several. */
 export const weightOf = ({ grants, retainedName = "" }: Unbound): number => 1 + (grants.length >>> 4) + (retainedName.length >>> 6);
 
 /** The subscriptions of sessions, and the way of their messages from the backlog to the acknowledgement. */
@@ -40,7 +40,7 @@ export class Deliveries {
     }
   }
 
-  /** Flights continue, as the standard demands. */
+  /** In-flight messages continue, as the standard demands. */
   unsubscribe(session: StoredSession, filters: readonly string[], reason: DropReason): void {
     for (const filter of filters) {
       const subscription = session.subscriptionOf(filter);
@@ -66,11 +66,11 @@ export class Deliveries {
     return undefined;
   }
 
-  adopt(session: StoredSession, { filter, loans }: StepOf<"adopt">): Refusal | undefined {
+  adopt(session: StoredSession, { filter, loans: deliveries }: StepOf<"adopt">): Refusal | undefined {
     const share = session.shares?.get(filter);
     if (share === undefined) return "unknown";
-    if (!hasIdsFor(session, loans.length)) return "full";
-    const fresh = loans.filter(({ serial }) => serial > share.adopted);
+    if (!hasIdsFor(session, deliveries.length)) return "full";
+    const fresh = deliveries.filter(({ serial }) => serial > share.adopted);
     share.adopted = fresh.at(-1)?.serial ?? share.adopted;
     const adopted = fresh.map(({ source, offset }) => ({ source, offset, grants: [share.grant] }));
     this.#bind(session, adopted);
@@ -79,8 +79,8 @@ export class Deliveries {
 
   acknowledge(session: StoredSession, { released, finished, lost }: StepOf<"acknowledge">): void {
     for (const serial of released) {
-      const flight = flightOf(session, serial);
-      if (flight !== undefined) flight.isReleased = true;
+      const inflight = inflightOf(session, serial);
+      if (inflight !== undefined) inflight.isReleased = true;
     }
     for (const serial of lost) if (this.#finish(session, serial)) session.lost += 1;
     for (const serial of finished) this.#finish(session, serial);
@@ -89,41 +89,41 @@ export class Deliveries {
 
   /** Binds the next messages of the backlog. Every replica does so by itself, which saves a commit for each delivery. */
   fill(session: StoredSession): void {
-    const { connection, subscriptions, flights, scans, lastFlight } = session;
+    const { connection, subscriptions, inflightMessages, scans, lastInflightSerial } = session;
     if (connection === undefined || scans !== undefined) return;
     const window = this.#ledger.isCrowded ? 1 : connection.window;
-    this.#bind(session, this.#backlogs.take(subscriptions, window - (flights?.size ?? 0), lastFlight));
+    this.#bind(session, this.#backlogs.take(subscriptions, window - (inflightMessages?.size ?? 0), lastInflightSerial));
   }
 
-  /** Removes the subscriptions and flights of an offline session. */
+  /** Removes the subscriptions and in-flight messages of an offline session. */
   clear(session: StoredSession, reason: DropReason): void {
     const filters = session.grants.map(([filter]) => filter);
     this.unsubscribe(session, filters, reason);
-    const flights = [...(session.flights?.values() ?? [])];
-    this.#ledger.drop(reason, flights.filter(({ isReleased }) => !isReleased).length, { clientId: session.clientId });
-    for (const { serial } of flights) this.#finish(session, serial);
+    const inflightMessages = [...(session.inflightMessages?.values() ?? [])];
+    this.#ledger.drop(reason, inflightMessages.filter(({ isReleased }) => !isReleased).length, { clientId: session.clientId });
+    for (const { serial } of inflightMessages) this.#finish(session, serial);
   }
 
   #bind(session: StoredSession, messages: readonly Unbound[]): void {
     if (messages.length === 0) return;
-    const flights = session.flights ?? new Map<number, Flight>();
-    session.flights = flights;
-    const bound = messages.map((message): Flight => {
-      do session.lastFlight += 1;
-      while (flights.has(packetIdOf(session.lastFlight)));
-      const flight = Object.assign(message, { serial: session.lastFlight });
-      flights.set(packetIdOf(flight.serial), flight);
-      this.#ledger.counts.flights += weightOf(flight);
-      return flight;
+    const inflightMessages = session.inflightMessages ?? new Map<number, InflightMessage>();
+    session.inflightMessages = inflightMessages;
+    const bound = messages.map((message): InflightMessage => {
+      do session.lastInflightSerial += 1;
+      while (inflightMessages.has(packetIdOf(session.lastInflightSerial)));
+      const inflight = Object.assign(message, { serial: session.lastInflightSerial });
+      inflightMessages.set(packetIdOf(inflight.serial), inflight);
+      this.#ledger.counts.flights += weightOf(inflight);
+      return inflight;
     });
     if (session.connection !== undefined) this.#ledger.observer?.given(session.connection, bound);
   }
 
   #finish(session: StoredSession, serial: number): boolean {
-    const flight = flightOf(session, serial);
-    if (flight === undefined) return false;
-    session.flights = without(session.flights, packetIdOf(serial));
-    this.#ledger.counts.flights -= weightOf(flight);
+    const inflight = inflightOf(session, serial);
+    if (inflight === undefined) return false;
+    session.inflightMessages = without(session.inflightMessages, packetIdOf(serial));
+    this.#ledger.counts.flights -= weightOf(inflight);
     return true;
   }
 
@@ -135,9 +135,9 @@ export class Deliveries {
   }
 }
 
-const hasIdsFor = ({ flights }: StoredSession, count: number): boolean => (flights?.size ?? 0) + count <= mqttLimits.storedPacketIdMax;
+const hasIdsFor = ({ inflightMessages }: StoredSession, count: number): boolean => (inflightMessages?.size ?? 0) + count <= mqttLimits.storedPacketIdMax;
 
-function flightOf({ flights }: StoredSession, serial: number): Flight | undefined {
-  const flight = flights?.get(packetIdOf(serial));
-  return flight?.serial === serial ? flight : undefined;
+function inflightOf({ inflightMessages }: StoredSession, serial: number): InflightMessage | undefined {
+  const inflight = inflightMessages?.get(packetIdOf(serial));
+  return inflight?.serial === serial ? inflight : undefined;
 }

@@ -1,17 +1,17 @@
 import { treeBytesOf } from "../../model/filter-tree.js";
 import type { CountDropped, DropReason } from "../../model/losses.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { Flight, Loan, SeatId } from "./steps.js";
+import type { ConnectionId, InflightMessage, SharedDelivery } from "./steps.js";
 
-export type SeatEnd = "taken over" | "deleted" | "abandoned";
+export type EvictionReason = "taken over" | "deleted" | "abandoned";
 
 /** The leader learns from these calls what the applied steps have caused. They must not change the state. */
 export interface StateObserver {
-  given(seat: SeatId, messages: readonly (Flight | Loan)[]): void;
-  /** A seat has ended without a request of its host. */
-  unseated(seat: SeatId, why: SeatEnd): void;
+  given(connectionId: ConnectionId, messages: readonly (InflightMessage | SharedDelivery)[]): void;
+  /** A connection has ended without a request of its host. */
+  evicted(connectionId: ConnectionId, why: EvictionReason): void;
   listEnded(filter: string): void;
-  parcelAdded(serial: number): void;
+  outboxEntryAdded(serial: number): void;
   /** A will or the end of a session is due at this time. */
   due(timeMs: number): void;
   readonly dropped: CountDropped;
@@ -33,10 +33,10 @@ export class Ledger {
   limits: CoordinatorLimits = mqttLimits.coordinator;
   /** The bounds of the cluster time in the entry that is being applied. */
   time = { earliestMs: 0, latestMs: 0 };
-  /** Whether each client may have only one flight or loan. It changes only between steps, so the order within a step does not matter. */
+  /** Whether each client may have only one in-flight message or shared delivery. It changes only between steps, so the order within a step does not matter. */
   isCrowded = false;
   counts = {
-    /** The last epoch, or the last serial of a loan, a scan or a parcel. */
+    /** The last epoch, or the last serial of a shared delivery, a scan or a pending publish. */
     serial: 0,
     /** See `mqttLimits.coordinator`. */
     bytes: 0,

@@ -1,30 +1,30 @@
 import { without } from "../../../../base/algorithms/without.js";
 import type { DropReason } from "../../model/losses.js";
+import { ConnectionIndex } from "./connection-index.js";
 import type { Deliveries } from "./deliveries.js";
-import { bytesOf, type Ledger, type SeatEnd } from "./ledger.js";
-import type { Outbox } from "./outbox.js";
-import { Seats } from "./seats.js";
+import { bytesOf, type EvictionReason, type Ledger } from "./ledger.js";
+import type { PublishOutbox } from "./publish-outbox.js";
 import type { Refusal, StepOf, Will } from "./steps.js";
 import { type Connection, StoredSession } from "./stored-session.js";
 
 /** The lives of the sessions of a coordinator: connections, wills, expiry, and incoming messages with QoS 2. */
 export class SessionTable {
   readonly byClientId = new Map<string, StoredSession>();
-  readonly seats = new Seats<StoredSession>();
+  readonly byConnection = new ConnectionIndex<StoredSession>();
   readonly #ledger: Ledger;
   readonly #deliveries: Deliveries;
-  readonly #outbox: Outbox;
+  readonly #outbox: PublishOutbox;
 
-  constructor(ledger: Ledger, deliveries: Deliveries, outbox: Outbox) {
+  constructor(ledger: Ledger, deliveries: Deliveries, outbox: PublishOutbox) {
     this.#ledger = ledger;
     this.#deliveries = deliveries;
     this.#outbox = outbox;
   }
 
   connect(step: StepOf<"connect">): Refusal | undefined {
-    const { host, seat, clientId, user, cleanStart, expiryMs, window, will } = step;
+    const { host, seat: connectionId, clientId, user, cleanStart, expiryMs, window, will } = step;
     const ledger = this.#ledger;
-    if (this.seats.get(step) !== undefined) return undefined;
+    if (this.byConnection.get(step) !== undefined) return undefined;
     this.expire(clientId);
     const former = this.byClientId.get(clientId);
     if (former?.isOpenTo(user) === false) return "other user";
@@ -32,7 +32,7 @@ export class SessionTable {
     if (former === undefined && expiryMs > 0 ? ledger.isFull : ledger.counts.bytes + ledger.counts.outboxBytes > 2 * ledger.limits.sessionBytes) return "full";
     const owesWill = former?.will !== undefined && (former.isOnline || !cleanStart);
     // A host that works has ended the former connection by now, and has sent its will. A client that returns from a failed host has never been gone.
-    if (former !== undefined) this.#unseat(former, "taken over", false);
+    if (former !== undefined) this.#evict(former, "taken over", false);
     if (cleanStart) this.delete(clientId);
 
     const epoch = ledger.nextSerial();
@@ -42,7 +42,7 @@ export class SessionTable {
     session.expiryMs = expiryMs;
     this.#setWill(session, will);
     for (const subscription of session.subscriptions) if (subscription.isResting) subscription.skipBacklog();
-    this.#setConnection(session, { host, seat, epoch, window, isPresent, owesWill, repeatsThrough: session.lastFlight });
+    this.#setConnection(session, { host, seat: connectionId, epoch, window, isPresent, owesWill, repeatsThrough: session.lastInflightSerial });
     this.#deliveries.fill(session);
     return undefined;
   }
@@ -65,7 +65,7 @@ export class SessionTable {
   }
 
   abandon(host: string): void {
-    for (const [, session] of this.seats.ofHost(host)) this.#unseat(session, "abandoned", true);
+    for (const [, session] of this.byConnection.ofHost(host)) this.#evict(session, "abandoned", true);
   }
 
   expire(clientId: string): void {
@@ -79,20 +79,20 @@ export class SessionTable {
   delete(clientId: string): Refusal | undefined {
     const session = this.byClientId.get(clientId);
     if (session === undefined) return "unknown";
-    this.#unseat(session, "deleted", true);
+    this.#evict(session, "deleted", true);
     if (this.byClientId.has(clientId)) this.#end(session, "session_ended");
     return undefined;
   }
 
   /** The id and the message are stored in one step, so a repeated PUBLISH is recognised exactly if its message will be appended. */
-  receive(session: StoredSession, { packetId, parcel }: StepOf<"receive">): Refusal | undefined {
+  receive(session: StoredSession, { packetId, parcel: pending }: StepOf<"receive">): Refusal | undefined {
     const { counts, limits } = this.#ledger;
     const connection = session.connection as Connection;
     if (session.received?.has(packetId)) return undefined;
     const hasTooManyIds = counts.receivedIds >= limits.receivedIds && (session.received?.size ?? 0) >= limits.receivedIdsWhenShort;
     if (counts.outboxBytes >= limits.outboxBytes || hasTooManyIds) connection.isRefused = true;
     if (connection.isRefused) return "full";
-    session.received = (session.received ?? new Map()).set(packetId, this.#outbox.add(parcel, session.clientId, packetId));
+    session.received = (session.received ?? new Map()).set(packetId, this.#outbox.add(pending, session.clientId, packetId));
     counts.receivedIds += 1;
     return undefined;
   }
@@ -105,25 +105,25 @@ export class SessionTable {
   }
 
   /** A refused message frees its id, so that its repetition is not acknowledged. */
-  shipped(step: StepOf<"shipped">): void {
-    const parcels = this.#outbox.shipped(step);
+  endBatch(step: StepOf<"shipped">): void {
+    const entries = this.#outbox.endBatch(step);
     if (step.failure === undefined) return;
-    for (const { clientId, packetId, serial, name } of parcels) {
+    for (const { clientId, packetId, serial, name } of entries) {
       const session = this.byClientId.get(clientId);
       if (session?.received?.get(packetId) === serial) this.release(session, packetId);
       if (packetId === 0) this.#ledger.drop(step.failure, 1, { clientId, name });
     }
   }
 
-  #unseat(session: StoredSession, why: SeatEnd, sendsWill: boolean): void {
+  #evict(session: StoredSession, why: EvictionReason, sendsWill: boolean): void {
     if (session.connection === undefined) return;
-    this.#ledger.observer?.unseated(session.connection, why);
+    this.#ledger.observer?.evicted(session.connection, why);
     this.disconnect(session, sendsWill);
   }
 
   #setConnection(session: StoredSession, connection: Connection | undefined): void {
-    if (session.connection !== undefined) this.seats.delete(session.connection);
-    if (connection !== undefined) this.seats.add(connection, session);
+    if (session.connection !== undefined) this.byConnection.delete(session.connection);
+    if (connection !== undefined) this.byConnection.add(connection, session);
     session.connection = connection;
     session.sinceMs = this.#ledger.time.latestMs;
     for (const subscription of session.subscriptions) subscription.list.put(subscription);

@@ -1,8 +1,8 @@
 import type { Backlogs } from "./backlogs.js";
-import { bytesOf, bytesOfFilter, type Ledger, type SeatEnd } from "./ledger.js";
+import { ConnectionIndex } from "./connection-index.js";
+import { bytesOf, bytesOfFilter, type EvictionReason, type Ledger } from "./ledger.js";
 import type { Subscriber, Subscription } from "./match-list.js";
-import { Seats } from "./seats.js";
-import type { Loan, Membership, Place, Refusal, SeatId, StepOf } from "./steps.js";
+import type { ConnectionId, Membership, Place, Refusal, SharedDelivery, StepOf } from "./steps.js";
 
 export interface Member {
   readonly group: SharedGroup;
@@ -11,9 +11,9 @@ export interface Member {
   /** Whether the session outlives a failed host. */
   readonly isStored: boolean;
   epoch: number;
-  seat: (SeatId & { readonly window: number }) | undefined;
+  seat: (ConnectionId & { readonly window: number }) | undefined;
   /** By serial, oldest first. */
-  readonly loans: Map<number, Loan>;
+  readonly deliveries: Map<number, SharedDelivery>;
 }
 
 /** The group collects messages also while all members are offline, like a subscription with QoS 1. */
@@ -25,7 +25,7 @@ export class SharedGroup implements Subscriber {
   readonly members = new Map<string, Member>();
   /** The online members that have room, in the order of their turns. */
   readonly ready = new Set<Member>();
-  /** The unclaimed loans of members that have gone. They precede the backlog. */
+  /** The unclaimed shared deliveries of members that have gone. They precede the backlog. */
   returned: Place[] = [];
   /** Counts the messages that were taken from the backlog, so that the sources take turns. */
   turn = 0;
@@ -47,7 +47,7 @@ export class SharedGroup implements Subscriber {
 
 export class SharedGroups {
   readonly byFilter = new Map<string, SharedGroup>();
-  readonly seats = new Seats<Member>();
+  readonly byConnection = new ConnectionIndex<Member>();
   readonly #ledger: Ledger;
   readonly #backlogs: Backlogs;
 
@@ -57,15 +57,15 @@ export class SharedGroups {
   }
 
   join(step: StepOf<"join">): Refusal | undefined {
-    const { host, seat, window, session, epoch } = step;
-    if (this.seats.get(step) !== undefined) return undefined;
+    const { host, seat: connectionId, window, session, epoch } = step;
+    if (this.byConnection.get(step) !== undefined) return undefined;
     const former = this.#find(step);
     if (former === undefined && this.#ledger.isFull) return "full";
     if (former !== undefined && former.epoch > epoch) return "no seat";
-    if (former !== undefined) this.#unseat(former, "taken over", former.session === session);
+    if (former !== undefined) this.#evict(former, "taken over", former.session === session);
     const member = this.#find(step) ?? this.addMember(step, step.isStored);
     member.epoch = epoch;
-    this.seat(member, { host, seat, window });
+    this.connect(member, { host, seat: connectionId, window });
     this.#offerTo(member);
     return undefined;
   }
@@ -73,50 +73,50 @@ export class SharedGroups {
   /** Adds an offline member, and its group if that is missing. */
   addMember({ filter, clientId, session, epoch }: Membership, isStored: boolean): Member {
     const group = this.byFilter.get(filter) ?? new SharedGroup(this.#backlogs, filter);
-    const member: Member = { group, clientId, session, isStored, epoch, seat: undefined, loans: new Map() };
+    const member: Member = { group, clientId, session, isStored, epoch, seat: undefined, deliveries: new Map() };
     this.byFilter.set(filter, group);
     group.members.set(clientId, member);
     this.#ledger.counts.bytes += sizeOf(member);
     return member;
   }
 
-  seat(member: Member, seat: NonNullable<Member["seat"]>): void {
-    member.seat = seat;
+  connect(member: Member, connectionId: NonNullable<Member["seat"]>): void {
+    member.seat = connectionId;
     member.group.online += 1;
-    this.seats.add(seat, member);
+    this.byConnection.add(connectionId, member);
   }
 
-  claim({ loans }: Member, serials: readonly number[]): void {
+  claim({ deliveries }: Member, serials: readonly number[]): void {
     for (const serial of serials) {
-      const loan = loans.get(serial);
-      if (loan !== undefined) loan.isClaimed = true;
+      const delivery = deliveries.get(serial);
+      if (delivery !== undefined) delivery.isClaimed = true;
     }
   }
 
   settle(member: Member, serials: readonly number[]): void {
-    for (const serial of serials) if (member.loans.delete(serial)) this.#ledger.counts.flights -= 1;
+    for (const serial of serials) if (member.deliveries.delete(serial)) this.#ledger.counts.flights -= 1;
     this.#offerTo(member);
   }
 
   leave(member: Member, stays: boolean): void {
-    const { group, loans, seat } = member;
-    if (seat !== undefined) {
-      this.seats.delete(seat);
+    const { group, deliveries, seat: connectionId } = member;
+    if (connectionId !== undefined) {
+      this.byConnection.delete(connectionId);
       group.online -= 1;
     }
     member.seat = undefined;
     group.ready.delete(member);
-    const unclaimed = [...loans.values()].filter(({ isClaimed }) => !isClaimed);
-    for (const { serial } of unclaimed) loans.delete(serial);
+    const unclaimed = [...deliveries.values()].filter(({ isClaimed }) => !isClaimed);
+    for (const { serial } of unclaimed) deliveries.delete(serial);
     group.returned = unclaimed.map(({ source, offset }) => ({ source, offset })).concat(group.returned);
     if (!stays) this.#remove(member);
-    this.lend(group);
+    this.dispatch(group);
   }
 
   abandon(host: string): void {
-    const members = this.seats.ofHost(host).map(([, member]) => member);
+    const members = this.byConnection.ofHost(host).map(([, member]) => member);
     for (const member of members) member.group.ready.delete(member);
-    for (const member of members) this.#unseat(member, "abandoned", member.isStored);
+    for (const member of members) this.#evict(member, "abandoned", member.isStored);
   }
 
   /** The epoch protects a member that has joined again since its session was asked. */
@@ -126,20 +126,20 @@ export class SharedGroups {
   }
 
   /** Gives the next messages to the ready members in turn. */
-  lend(group: SharedGroup): void {
+  dispatch(group: SharedGroup): void {
     const ledger = this.#ledger;
-    const given = new Map<Member, Loan[]>();
+    const given = new Map<Member, SharedDelivery[]>();
     // The iteration also visits the members that it adds again.
     for (const member of group.ready) {
       const place = group.returned.shift() ?? this.#takeFromBacklog(group);
       if (place === undefined) break;
-      const loan = { serial: ledger.nextSerial(), source: place.source, offset: place.offset };
-      member.loans.set(loan.serial, loan);
-      if (given.get(member)?.push(loan) === undefined) given.set(member, [loan]);
+      const delivery = { serial: ledger.nextSerial(), source: place.source, offset: place.offset };
+      member.deliveries.set(delivery.serial, delivery);
+      if (given.get(member)?.push(delivery) === undefined) given.set(member, [delivery]);
       group.ready.delete(member);
       if (this.#hasRoom(member)) group.ready.add(member);
     }
-    for (const [{ seat }, loans] of given) ledger.observer?.given(seat as SeatId, loans);
+    for (const [{ seat: connectionId }, deliveries] of given) ledger.observer?.given(connectionId as ConnectionId, deliveries);
   }
 
   #takeFromBacklog(group: SharedGroup): Place | undefined {
@@ -150,31 +150,31 @@ export class SharedGroups {
     return place;
   }
 
-  #hasRoom({ loans, seat }: Member): boolean {
-    return seat !== undefined && loans.size < (this.#ledger.isCrowded ? 1 : seat.window);
+  #hasRoom({ deliveries, seat: connectionId }: Member): boolean {
+    return connectionId !== undefined && deliveries.size < (this.#ledger.isCrowded ? 1 : connectionId.window);
   }
 
   #offerTo(member: Member): void {
     if (this.#hasRoom(member)) member.group.ready.add(member);
-    this.lend(member.group);
+    this.dispatch(member.group);
   }
 
   #find({ filter, clientId }: Membership): Member | undefined {
     return this.byFilter.get(filter)?.members.get(clientId);
   }
 
-  #unseat(member: Member, why: SeatEnd, stays: boolean): void {
-    if (member.seat !== undefined) this.#ledger.observer?.unseated(member.seat, why);
+  #evict(member: Member, why: EvictionReason, stays: boolean): void {
+    if (member.seat !== undefined) this.#ledger.observer?.evicted(member.seat, why);
     this.leave(member, stays);
   }
 
-  /** The standard forbids giving claimed loans to another member. A group ends with its last member. */
+  /** The standard forbids giving claimed shared deliveries to another member. A group ends with its last member. */
   #remove(member: Member): void {
-    const { group, clientId, loans } = member;
+    const { group, clientId, deliveries } = member;
     const ledger = this.#ledger;
     group.members.delete(clientId);
     const isLast = group.members.size === 0;
-    const lost = loans.size + (isLast ? group.returned.length : 0);
+    const lost = deliveries.size + (isLast ? group.returned.length : 0);
     group.lost += lost;
     ledger.drop("session_ended", lost, { clientId, filter: group.filter });
     ledger.counts.flights -= lost;

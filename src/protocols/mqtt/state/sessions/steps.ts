@@ -1,4 +1,7 @@
-/** The steps in the log of a coordinator. They are stored and sent as JSON. */
+/**
+ * The steps in the log of a coordinator. They are stored and sent as JSON, so their fields keep the names of release 0.3.0: `seat` is the number of a
+ * connection, `parcel` a pending publish, `loans` are shared deliveries, and `ship` and `shipped` begin and end a batch of the outbox.
+ */
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Grant } from "../../model/subscription.js";
 import type { RestoreStep } from "./backup/restore-steps.js";
@@ -12,8 +15,8 @@ export interface Place {
 /** An offset for each of some sources. */
 export type Cut = readonly (readonly [source: ReplicaSetId, offset: number])[];
 
-/** The attachment of a session or a member to a connection. A step whose seat has ended has no effect, which fences a replaced connection. */
-export interface SeatId {
+/** Identifies the connection of a session, or of one of its shared subscriptions. A step with an evicted id has no effect, which fences a replaced connection. */
+export interface ConnectionId {
   /** Identifies one run of a broker: its node id, a colon and a random part. */
   readonly host: string;
   /** Never reused by its host. */
@@ -21,7 +24,7 @@ export interface SeatId {
 }
 
 /** A message that the coordinator has to append. */
-export interface Parcel {
+export interface PendingPublish {
   readonly name: string;
   /** A `Records` message with one record, in base64. */
   readonly record: string;
@@ -29,13 +32,13 @@ export interface Parcel {
   readonly caller?: unknown;
 }
 
-export interface Will extends Parcel {
+export interface Will extends PendingPublish {
   readonly delayMs: number;
 }
 
 /** A message that is bound to a packet id. */
-export interface Flight extends Place {
-  /** Rises with each flight of a session, and determines the packet id. Steps name it, because a repeated step could meet the next use of an id. */
+export interface InflightMessage extends Place {
+  /** Rises with each in-flight message of a session, and determines the packet id. Steps name it, because a repeated step could meet the next use of an id. */
   readonly serial: number;
   /** One for each matching subscription. */
   readonly grants: readonly Grant[];
@@ -46,8 +49,8 @@ export interface Flight extends Place {
 }
 
 /** A message that a shared group has given to a member. */
-export interface Loan extends Place {
-  /** Rises with each loan of a coordinator. */
+export interface SharedDelivery extends Place {
+  /** Rises with each shared delivery of a coordinator. */
   readonly serial: number;
   /** Set before a message with QoS 0 or 2 is sent. No other member gets it from then on. */
   isClaimed?: true;
@@ -71,7 +74,7 @@ export type ScanProgress = Pick<Scan, "cut" | "after" | "mappingsVersion">;
 export type Subscribing = readonly [filter: string, grant: Grant, wantsRetained: boolean];
 
 /** The steps that a host asks for. Repeating the unanswered ones in their order does no harm. */
-export type SeatRequest =
+export type HostRequest =
   | {
       readonly kind: "connect";
       readonly clientId: string;
@@ -97,16 +100,16 @@ export type SeatRequest =
       readonly found: readonly (readonly [name: string, offset: number])[];
       readonly rest: ScanProgress;
     }
-  /** The serials of flights. */
+  /** The serials of in-flight messages. */
   | { readonly kind: "acknowledge"; readonly released: readonly number[]; readonly finished: readonly number[]; readonly lost: readonly number[] }
   /** An incoming PUBLISH with QoS 2, and its PUBREL. */
-  | { readonly kind: "receive"; readonly packetId: number; readonly parcel: Parcel }
+  | { readonly kind: "receive"; readonly packetId: number; readonly parcel: PendingPublish }
   | { readonly kind: "release"; readonly packetId: number }
-  /** Moves claimed loans into the member's session. */
-  | { readonly kind: "adopt"; readonly filter: string; readonly loans: readonly Loan[] }
+  /** Moves claimed shared deliveries into the member's session. */
+  | { readonly kind: "adopt"; readonly filter: string; readonly loans: readonly SharedDelivery[] }
   | ({ readonly kind: "join"; readonly isStored: boolean; readonly window: number; readonly cut: Cut } & Membership)
   | { readonly kind: "claim" | "settle"; readonly loans: readonly number[] }
-  /** A member that `stays` keeps its group alive, and its claimed loans. */
+  /** A member that `stays` keeps its group alive, and its claimed shared deliveries. */
   | { readonly kind: "leave"; readonly stays: boolean };
 
 /** A session in a shared group. The two numbers come from the session's coordinator. */
@@ -122,8 +125,8 @@ export interface Membership {
 /** The offsets that match a filter: the first offset and the length of each run. */
 export type Matches = readonly [filter: string, runs: readonly number[]];
 
-/** The parcels that are being appended to one source. Each shipment is the first batch of a new epoch, so the partition recognises a repetition. */
-export interface Shipment {
+/** The pending publishes that are being appended to one source. Each batch is the first batch of a new epoch, so the partition recognises a repetition. */
+export interface OutboxBatch {
   readonly source: ReplicaSetId;
   readonly parcels: readonly number[];
   readonly producerId: number;
@@ -142,19 +145,19 @@ export type LeaderStep =
   | { readonly kind: "trim"; readonly source: ReplicaSetId; readonly before?: number | undefined }
   /** Sends the wills and ends the sessions that are due. */
   | { readonly kind: "expire"; readonly clientIds: readonly string[] }
-  /** Ends the seats of a host that has been silent for the grace period. */
+  /** Ends the connections of a host that has been silent for the grace period. */
   | { readonly kind: "abandon"; readonly host: string }
   /** Ends a session for an administrator. */
   | { readonly kind: "delete"; readonly clientId: string }
   /** Removes an offline member whose session no longer has the subscription. */
   | ({ readonly kind: "expel" } & Membership)
   | RestoreStep
-  | ({ readonly kind: "ship" } & Shipment)
-  /** Removes parcels from the outbox, and ends the shipment to `source`. */
+  | ({ readonly kind: "ship" } & OutboxBatch)
+  /** Removes entries from the outbox, and ends the batch for `source`. */
   | { readonly kind: "shipped"; readonly source?: ReplicaSetId; readonly parcels: readonly number[]; readonly failure?: "denied" | "refused" };
 
-export type SeatStep = SeatRequest & SeatId;
-export type Step = SeatStep | LeaderStep;
+export type HostStep = HostRequest & ConnectionId;
+export type Step = HostStep | LeaderStep;
 export type StepOf<Kind extends Step["kind"]> = Step & { readonly kind: Kind };
 
 /** Why a step has had no effect. */

@@ -1,15 +1,15 @@
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { Grant } from "../../model/subscription.js";
 import type { Subscriber, Subscription } from "./match-list.js";
-import type { Flight, Scan, SeatId, Will } from "./steps.js";
+import type { ConnectionId, InflightMessage, Scan, Will } from "./steps.js";
 
-export interface Connection extends SeatId {
+export interface Connection extends ConnectionId {
   readonly epoch: number;
-  /** The number of flights that the backlog may fill. */
+  /** The number of in-flight messages that the backlog may fill. */
   readonly window: number;
   /** Whether the session existed before. */
   readonly isPresent: boolean;
-  /** An earlier connection may have sent the flights up to this serial. */
+  /** An earlier connection may have sent the in-flight messages up to this serial. */
   readonly repeatsThrough: number;
   /** Whether the connection has cancelled the will of an earlier one. */
   readonly owesWill: boolean;
@@ -22,7 +22,7 @@ export interface Connection extends SeatId {
 /** A shared subscription. Its group is at the coordinator of its filter. */
 export interface Share {
   grant: Grant;
-  /** The serial of the last adopted loan. */
+  /** The serial of the last adopted shared delivery. */
   adopted: number;
 }
 
@@ -42,14 +42,14 @@ export class StoredSession implements Subscriber {
   /** When the last connection began or ended. */
   sinceMs = 0;
   lost = 0;
-  lastFlight = 0;
+  lastInflightSerial = 0;
   connection: Connection | undefined;
   will: Will | undefined;
   subscriptions = NO_SUBSCRIPTIONS;
   shares: Map<string, Share> | undefined;
   /** By packet id, in the order of their serials. */
-  flights: Map<number, Flight> | undefined;
-  /** The serials of the parcels that wait for PUBREL, by packet id. */
+  inflightMessages: Map<number, InflightMessage> | undefined;
+  /** The serials of the pending publishes that wait for PUBREL, by packet id. */
   received: Map<number, number> | undefined;
   /** By filter. The backlog waits for them, because a retained message must not follow a newer one. */
   scans: Map<string, Scan> | undefined;

@@ -5,9 +5,9 @@ import type { RestoreState } from "./backup/restores.js";
 import type { Ledger } from "./ledger.js";
 import { type MatchList, type Subscription, Track } from "./match-list.js";
 import { OffsetRuns } from "./offset-runs.js";
-import type { Outbox, WaitingParcel } from "./outbox.js";
+import type { OutboxEntry, PublishOutbox } from "./publish-outbox.js";
 import type { Member, SharedGroup } from "./shared-groups.js";
-import type { Cut, Flight, Loan, Matches, Place, Scan, Shipment, Will } from "./steps.js";
+import type { Cut, InflightMessage, Matches, OutboxBatch, Place, Scan, SharedDelivery, Will } from "./steps.js";
 import { type Connection, packetIdOf, type Share, StoredSession } from "./stored-session.js";
 import { Tables } from "./tables.js";
 
@@ -18,7 +18,7 @@ interface RareFields {
   readonly connection: Connection | undefined;
   readonly will: Will | undefined;
   readonly shares: [string, Share][] | undefined;
-  readonly flights: Flight[] | undefined;
+  readonly flights: InflightMessage[] | undefined;
   readonly received: [number, number][] | undefined;
   readonly scans: Scan[] | undefined;
 }
@@ -30,29 +30,29 @@ type SessionRow = [
   expiryMs: number,
   sinceMs: number,
   lost: number,
-  lastFlight: number,
+  lastInflightSerial: number,
   subscriptions: SubscriptionRow[],
   rare: RareFields,
 ];
 
 interface GroupRow {
   readonly subscription: SubscriptionRow;
-  readonly members: (Omit<Member, "group" | "loans"> & { readonly loans: Loan[] })[];
+  readonly members: (Omit<Member, "group" | "deliveries"> & { readonly loans: SharedDelivery[] })[];
   readonly ready: string[];
   readonly returned: Place[];
   readonly turn: number;
   readonly lost: number;
 }
 
-interface Snapshot extends Pick<Ledger, "counts" | "dropped">, Pick<Outbox, "producer"> {
+interface Snapshot extends Pick<Ledger, "counts" | "dropped">, Pick<PublishOutbox, "producer"> {
   readonly filters: string[];
   readonly tracks: [list: number, source: ReplicaSetId, changes: number, first: number, ends: number[]][];
   readonly positions: Cut;
   readonly staged: readonly Matches[];
   readonly sessions: SessionRow[];
   readonly groups: GroupRow[];
-  readonly parcels: WaitingParcel[];
-  readonly shipments: Shipment[];
+  readonly parcels: OutboxEntry[];
+  readonly shipments: OutboxBatch[];
   readonly restores: RestoreState;
 }
 
@@ -75,29 +75,29 @@ export function encodeTables({ ledger, backlogs, outbox, sessions, groups, resto
     sessions: Array.from(sessions.byClientId.values(), (session) => sessionRow(session, session.subscriptions.map(rowOf))),
     groups: Array.from(groups.byFilter.values(), (group) => groupRow(group, rowOf(group.subscription))),
     producer: outbox.producer,
-    parcels: [...outbox.parcels.values()],
-    shipments: [...outbox.shipments.values()],
+    parcels: [...outbox.entries.values()],
+    shipments: [...outbox.batches.values()],
     restores: restores.state,
   };
   return Buffer.from(JSON.stringify(snapshot));
 }
 
 function sessionRow(session: StoredSession, subscriptions: SubscriptionRow[]): SessionRow {
-  const { clientId, serial, user, expiryMs, sinceMs, lost, lastFlight, connection, will, shares, flights, received, scans } = session;
+  const { clientId, serial, user, expiryMs, sinceMs, lost, lastInflightSerial, connection, will, shares, inflightMessages, received, scans } = session;
   const rare: RareFields = {
     connection,
     will,
     shares: shares && [...shares],
-    flights: flights && [...flights.values()],
+    flights: inflightMessages && [...inflightMessages.values()],
     received: received && [...received],
     scans: scans && [...scans.values()],
   };
-  return [clientId, serial, user, expiryMs, sinceMs, lost, lastFlight, subscriptions, rare];
+  return [clientId, serial, user, expiryMs, sinceMs, lost, lastInflightSerial, subscriptions, rare];
 }
 
 const groupRow = ({ members, ready, returned, turn, lost }: SharedGroup, subscription: SubscriptionRow): GroupRow => ({
   subscription,
-  members: Array.from(members.values(), ({ group: _group, loans, ...member }) => ({ ...member, loans: [...loans.values()] })),
+  members: Array.from(members.values(), ({ group: _group, deliveries, ...member }) => ({ ...member, loans: [...deliveries.values()] })),
   ready: Array.from(ready, ({ clientId }) => clientId),
   returned,
   turn,
@@ -116,8 +116,8 @@ export function decodeTables(content: Buffer): Tables {
   backlogs.staged = snapshot.staged;
   for (const row of snapshot.sessions) restoreSession(tables, snapshot.filters, row);
   for (const row of snapshot.groups) restoreGroup(tables, snapshot.filters[row.subscription[0]] as string, row);
-  for (const parcel of snapshot.parcels) outbox.put(parcel);
-  for (const shipment of snapshot.shipments) outbox.ship(shipment);
+  for (const pending of snapshot.parcels) outbox.put(pending);
+  for (const outboxBatch of snapshot.shipments) outbox.beginBatch(outboxBatch);
   outbox.producer = snapshot.producer;
   ledger.counts = snapshot.counts;
   ledger.dropped = snapshot.dropped;
@@ -126,22 +126,32 @@ export function decodeTables(content: Buffer): Tables {
 }
 
 function restoreSession({ sessions, backlogs }: Tables, filters: readonly string[], row: SessionRow): void {
-  const [clientId, serial, user, expiryMs, sinceMs, lost, lastFlight, subscriptions, { connection, will, shares, flights, received, scans }] = row;
-  const session = Object.assign(new StoredSession(clientId, serial), { user, expiryMs, sinceMs, lost, lastFlight, connection, will });
+  const [
+    clientId,
+    serial,
+    user,
+    expiryMs,
+    sinceMs,
+    lost,
+    lastInflightSerial,
+    subscriptions,
+    { connection, will, shares, flights: inflightMessages, received, scans },
+  ] = row;
+  const session = Object.assign(new StoredSession(clientId, serial), { user, expiryMs, sinceMs, lost, lastInflightSerial, connection, will });
   session.shares = shares && new Map(shares);
-  session.flights = flights && new Map(flights.map((flight) => [packetIdOf(flight.serial), flight]));
+  session.inflightMessages = inflightMessages && new Map(inflightMessages.map((inflight) => [packetIdOf(inflight.serial), inflight]));
   session.received = received && new Map(received);
   session.scans = scans && new Map(scans.map((scan) => [scan.filter, scan]));
   session.subscriptions = subscriptions.map((each) => positioned(backlogs.subscribe(session, filters[each[0]] as string, each[1]), each));
   sessions.byClientId.set(clientId, session);
-  if (connection !== undefined) sessions.seats.add(connection, session);
+  if (connection !== undefined) sessions.byConnection.add(connection, session);
 }
 
 function restoreGroup({ groups }: Tables, filter: string, { subscription, members, ready, returned, turn, lost }: GroupRow): void {
   for (const row of members) {
     const member = groups.addMember({ ...row, filter }, row.isStored);
-    for (const loan of row.loans) member.loans.set(loan.serial, loan);
-    if (row.seat !== undefined) groups.seat(member, row.seat);
+    for (const delivery of row.loans) member.deliveries.set(delivery.serial, delivery);
+    if (row.seat !== undefined) groups.connect(member, row.seat);
   }
   const group = Object.assign(groups.byFilter.get(filter) as SharedGroup, { returned, turn, lost });
   for (const clientId of ready) group.ready.add(group.members.get(clientId) as Member);

@@ -3,17 +3,17 @@ import { Backlogs } from "./backlogs.js";
 import { Restores } from "./backup/restores.js";
 import { Deliveries } from "./deliveries.js";
 import { Ledger } from "./ledger.js";
-import { Outbox } from "./outbox.js";
+import { PublishOutbox } from "./publish-outbox.js";
 import { SessionTable } from "./session-table.js";
 import { type Member, SharedGroup, SharedGroups } from "./shared-groups.js";
-import type { LeaderStep, Refusal, SeatStep, Step } from "./steps.js";
+import type { HostStep, LeaderStep, Refusal, Step } from "./steps.js";
 import type { StoredSession } from "./stored-session.js";
 
 /** The parts of a coordinator's state, and the part that applies each step. */
 export class Tables {
   readonly ledger = new Ledger();
   readonly backlogs = new Backlogs(this.ledger);
-  readonly outbox = new Outbox(this.ledger);
+  readonly outbox = new PublishOutbox(this.ledger);
   readonly deliveries = new Deliveries(this.ledger, this.backlogs);
   readonly sessions = new SessionTable(this.ledger, this.deliveries, this.outbox);
   readonly groups = new SharedGroups(this.ledger, this.backlogs);
@@ -22,17 +22,17 @@ export class Tables {
   apply(step: Step): Refusal | undefined {
     const { ledger } = this;
     ledger.isCrowded = ledger.counts.flights >= ledger.limits.flights;
-    const refusal = "seat" in step ? this.#applyOfSeat(step) : this.#applyOfLeader(step);
+    const refusal = "seat" in step ? this.#applyOfHost(step) : this.#applyOfLeader(step);
     this.backlogs.tidy();
     return refusal;
   }
 
-  #applyOfSeat(step: SeatStep): Refusal | undefined {
+  #applyOfHost(step: HostStep): Refusal | undefined {
     const { sessions, deliveries, groups } = this;
     if (step.kind === "connect") return sessions.connect(step);
     if (step.kind === "join") return groups.join(step);
     const isOfMember = step.kind === "claim" || step.kind === "settle" || step.kind === "leave";
-    const holder = (isOfMember ? groups : sessions).seats.get(step);
+    const holder = (isOfMember ? groups : sessions).byConnection.get(step);
     if (holder === undefined) return "no seat";
     const [session, member] = [holder as StoredSession, holder as Member];
     switch (step.kind) {
@@ -73,7 +73,7 @@ export class Tables {
         return undefined;
       case "match":
         for (const subscriber of backlogs.match(step)) {
-          if (subscriber instanceof SharedGroup) groups.lend(subscriber);
+          if (subscriber instanceof SharedGroup) groups.dispatch(subscriber);
           else deliveries.fill(subscriber as StoredSession);
         }
         return undefined;
@@ -94,9 +94,9 @@ export class Tables {
       case "restore":
         return this.restores.restore(step);
       case "ship":
-        return void outbox.ship(step);
+        return void outbox.beginBatch(step);
       case "shipped":
-        return void sessions.shipped(step);
+        return void sessions.endBatch(step);
       default:
         return unreachable(step);
     }

@@ -36,9 +36,9 @@ export function verdictOn({ error, isInDoubt, isShared, isLocal }: FailedAttempt
   switch (cause) {
     case "no answer":
       return "repeat";
-    case "passing":
+    case "transient":
       return isInDoubt ? "repeat" : "retry";
-    case "lasting":
+    case "permanent":
       return isInDoubt ? "repeat" : "refuse";
     case "sequences":
       return isInDoubt ? "unknown" : "restart";
@@ -50,15 +50,15 @@ export function verdictOn({ error, isInDoubt, isShared, isLocal }: FailedAttempt
   }
 }
 
-function causeOf(error: QuireError, isLocal: boolean): "no answer" | "passing" | "lasting" | "sequences" | "records" {
+function causeOf(error: QuireError, isLocal: boolean): "no answer" | "transient" | "permanent" | "sequences" | "records" {
   const { reason } = error;
-  if (error instanceof NoAnswerError) return error.wasSent ? "no answer" : "passing";
+  if (error instanceof NoAnswerError) return error.wasSent ? "no answer" : "transient";
   if (reason === "WRITE_OUTCOME_UNKNOWN" || reason === "INTERNAL") return "no answer";
   if (OF_SEQUENCES.has(reason) || (reason === "INVALID_FIELD" && "baseSequence" in error.details)) return "sequences";
   if (OF_RECORDS.has(reason)) return "records";
   // The views of the two brokers differ. This broker's own view decides whether the topic is deleted.
-  if (reason === "TOPIC_NOT_FOUND" || reason === "PARTITION_NOT_FOUND") return "passing";
+  if (reason === "TOPIC_NOT_FOUND" || reason === "PARTITION_NOT_FOUND") return "transient";
   // A broker that still leads when it stops has found no successor.
-  if (reason === "DISK_FULL" || (reason === "SHUTTING_DOWN" && isLocal)) return "lasting";
-  return error.retry === "never" ? "lasting" : "passing";
+  if (reason === "DISK_FULL" || (reason === "SHUTTING_DOWN" && isLocal)) return "permanent";
+  return error.retry === "never" ? "permanent" : "transient";
 }

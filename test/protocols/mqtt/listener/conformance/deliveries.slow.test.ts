@@ -3,7 +3,7 @@ import { numbers } from "../../../../simulation/scenarios/scenario.js";
 import { publishPacket } from "../../../../support/mqtt/raw-client.js";
 import { DENIED, EVERY_QOS, guestRule, sharedStage } from "./stage.js";
 
-const { claim, lastingClaim } = sharedStage();
+const { claim, persistentClaim } = sharedStage();
 
 const ack = (cmd: "puback" | "pubrec" | "pubrel" | "pubcomp", messageId = 0, reasonCode = 0) => ({ cmd, messageId, reasonCode });
 
@@ -21,7 +21,7 @@ claim("[v3 2.3.1-6 3.3.4-1 4.3.3-2] [v5 2.2.1-5 3.3.4-1 4.3.3-8 4.3.3-10..12]")(
   const message = publishPacket(s.name, "first", { qos: 2, messageId: 7 });
   pub.send(message, message);
   await s.sees(pub, "pubrec 7", "pubrec 7");
-  if (s.isLasting) pub = await s.connect("pub", 3);
+  if (s.isPersistent) pub = await s.connect("pub", 3);
   pub.send({ ...message, dup: true }, ack("pubrel", 7));
   await s.sees(pub, "pubrec 7", "pubcomp 7");
   await pub.publish(s.name, "second", { qos: 2, messageId: 7, dup: true });
@@ -37,7 +37,7 @@ claim("[v3 4.3.3-2] [v5 4.3.3-10]")("an accepted message is acknowledged again, 
   await s.sleep();
   pub.send({ ...message, dup: true });
   await s.sees(pub, "pubrec 7");
-  if (s.isLasting) pub = await s.connect("pub", 3);
+  if (s.isPersistent) pub = await s.connect("pub", 3);
   assert.equal(await pub.publish(message.topic, "first", { qos: 2, messageId: 7, dup: true }), 0);
   await pub.publish(s.name, "second", { qos: 2, messageId: 7 });
   await s.gets(sub, "first q2", "second q2");
@@ -71,7 +71,7 @@ claim("[v3 2.3.1-4 4.3.2-1 4.3.3-1 4.6.0-4] [v5 2.2.1-4 4.3.2-1..2 4.3.3-1..2 4.
   },
 );
 
-lastingClaim("[v3 2.3.1-4 3.3.1-1 4.3.2-1 4.3.3-1 4.4.0-1 4.6.0-1] [v5 3.3.1-1 4.3.2-3 4.3.3-3 4.3.3-5..6 4.4.0-1]")(
+persistentClaim("[v3 2.3.1-4 3.3.1-1 4.3.2-1 4.3.3-1 4.4.0-1 4.6.0-1] [v5 3.3.1-1 4.3.2-3 4.3.3-3 4.3.3-5..6 4.4.0-1]")(
   "another broker repeats exactly the unacknowledged packets, with their ids and in their order",
   async (s) => {
     const { pub, sub } = await s.pair(2);
@@ -126,7 +126,7 @@ claim("[v5 3.3.4-9..10 4.9.0-1..3]")("a full window holds back live, shared and 
   await s.gets(sub, "x q1", "x q1 retain", "shared q1");
 });
 
-lastingClaim("[v5 3.3.4-9..10 4.9.0-1]")("a smaller window of the next connection limits repeated messages, but delays no PUBREL", async (s) => {
+persistentClaim("[v5 3.3.4-9..10 4.9.0-1]")("a smaller window of the next connection limits repeated messages, but delays no PUBREL", async (s) => {
   const { pub, sub } = await s.pair(2);
   for (const qos of [1, 1, 2] as const) await pub.publish(s.name, "x", { qos });
   const [, , last] = await s.sees(sub, "x q1", "x q1", "x q2");
@@ -178,7 +178,7 @@ claim("[v5 3.3.2-5..6]")("waiting and retained messages age and expire", async (
   assert.deepEqual(remaining, [undefined, 57, 57]);
 });
 
-lastingClaim("[v5 3.3.2-5 4.3.3-7 4.3.3-13]")("expiry removes a message from a backlog, but ends no exchange that has begun", async (s) => {
+persistentClaim("[v5 3.3.2-5 4.3.3-7 4.3.3-13]")("expiry removes a message from a backlog, but ends no exchange that has begun", async (s) => {
   const { pub, sub } = await s.pair(2);
   const options = { qos: 2, properties: { messageExpiryInterval: 1 } } as const;
   await pub.publish(s.name, "begun", options);

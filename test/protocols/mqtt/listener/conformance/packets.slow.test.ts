@@ -107,7 +107,7 @@ claim("[v3 3.1.0-2] [v5 3.1.0-2 3.2.0-2]")("a second CONNECT ends the connection
   await s.ends(client, PROTOCOL_ERROR);
 });
 
-claim("[v3 3.1.3-7..8]")("a lasting session needs a client id", async (s) => {
+claim("[v3 3.1.3-7..8]")("a persistent session needs a client id", async (s) => {
   const client = s.socket();
   client.send(packet(s, [0x10, "MQTT", 4, 0, 0, 0, ""]));
   await s.sees(client, "connack 0x2", "end");
@@ -187,7 +187,7 @@ claim("[v5 3.1.2-29 3.4.2-1..3 3.5.2-1..3 3.6.2-1..3 3.7.2-1..3 3.9.2-1..2 3.11.
       assert.deepEqual([await client.publish(DENIED, ""), await client.publish(DENIED, "", { qos: 2 })], [0x87, 0x87]);
       assert.deepEqual([await client.subscribe(DENIED), await client.unsubscribe(DENIED)], [0x80, 0x11]);
       client.send({ cmd: "pubrec", messageId: 8 }, { cmd: "pubrel", messageId: 9 });
-      await s.sees(client, "pubrel 8 0x92", s.isLasting ? "pubcomp 9" : "pubcomp 9 0x92");
+      await s.sees(client, "pubrel 8 0x92", s.isPersistent ? "pubcomp 9" : "pubcomp 9 0x92");
       client.send(publishPacket(DENIED, ""));
       await s.ends(client, 0x87);
       assert.deepEqual(

@@ -2,22 +2,22 @@ import assert from "node:assert/strict";
 import { type ConnectOptions, connectPacket, publishPacket, type RawClient } from "../../../../support/mqtt/raw-client.js";
 import { DENIED, EVERY_QOS, type Stage, sharedStage } from "./stage.js";
 
-const { claim, lastingClaim } = sharedStage();
+const { claim, persistentClaim } = sharedStage();
 
 const withWill = (s: Stage, payload: string, options: Partial<ConnectOptions["will"]> = {}): ConnectOptions => ({
   will: { topic: s.name, payload: Buffer.from(payload), qos: 1, ...options },
 });
 
 claim("[v3 3.1.2-4..6 3.1.3-2 3.2.2-2..3 4.1.0-1 4.5.0-1] [v5 3.1.2-5..6 3.1.2-23 3.1.3-2 3.2.2-3 4.5.0-1]")(
-  "only a lasting session continues on another broker, with its subscriptions and the messages that it has missed",
+  "only a persistent session continues on another broker, with its subscriptions and the messages that it has missed",
   async (s) => {
     const { pub, sub } = await s.pair(2);
     await sub.disconnect();
     for (const qos of [1, 2] as const) await pub.publish(s.name, "missed", { qos });
     const [other, again] = [await s.connect("Sub", 3, { clean: false }), await s.connect("sub", 3, { clean: false })];
-    assert.deepEqual([sub.connack?.sessionPresent, other.connack?.sessionPresent, again.connack?.sessionPresent], [false, false, s.isLasting]);
+    assert.deepEqual([sub.connack?.sessionPresent, other.connack?.sessionPresent, again.connack?.sessionPresent], [false, false, s.isPersistent]);
     await pub.publish(s.name, "live", { qos: 0 });
-    await s.gets(again, ...(s.isLasting ? ["missed q1", "missed q2", "live q0"] : []));
+    await s.gets(again, ...(s.isPersistent ? ["missed q1", "missed q2", "live q0"] : []));
     await s.gets(other);
   },
 );
@@ -45,7 +45,7 @@ claim("[v3 3.1.4-2] [v5 3.1.4-3]")("a second connection ends the first on any br
 });
 
 claim("[v3 3.1.3-5..6] [v5 3.1.3-5..6]")("short, long and empty client ids each get a session of their own", async (s) => {
-  const ids = ["", "", "", String(s.version + 2 * Number(s.isLasting)), s.name.padEnd(23, "azAZ09")];
+  const ids = ["", "", "", String(s.version + 2 * Number(s.isPersistent)), s.name.padEnd(23, "azAZ09")];
   const clients = await Promise.all(ids.map((clientId, at) => s.connect("", 1 + (at % 2), { clientId, clean: true })));
   await Promise.all(clients.map((client) => s.sees(client)));
 });
@@ -53,7 +53,7 @@ claim("[v3 3.1.3-5..6] [v5 3.1.3-5..6]")("short, long and empty client ids each 
 claim("[v5 3.1.3-7 3.2.2-16]")("an assigned client id names its session", async (s) => {
   const [first, other] = [await s.connect("", 1, { clientId: "", clean: true }), await s.connect("", 2, { clientId: "", clean: true })];
   const again = await s.connect("", 3, { clientId: first.connack?.properties?.assignedClientIdentifier ?? assert.fail("no id") });
-  assert.equal(again.connack?.sessionPresent, s.isLasting);
+  assert.equal(again.connack?.sessionPresent, s.isPersistent);
   await Promise.all([s.ends(first, 0x8e), s.sees(other)]);
 });
 
@@ -77,7 +77,7 @@ claim("[v3 3.1.3-9 3.1.4-5 3.2.2-4..5] [v5 3.1.3-8 3.1.4-2 3.1.4-6 3.2.2-6..8]")
   await s.gets(sub);
 });
 
-lastingClaim("[v5 4.1.0-1..2]")("a session expires after its connection, by the interval of CONNECT or of DISCONNECT", async (s) => {
+persistentClaim("[v5 4.1.0-1..2]")("a session expires after its connection, by the interval of CONNECT or of DISCONNECT", async (s) => {
   const options = { properties: { sessionExpiryInterval: 2 } };
   let client = await s.connect("c", 1, options);
   await s.sleep(3_000);
@@ -128,7 +128,7 @@ claim("[v3 3.1.2-10 3.1.2-12 3.14.4-3] [v5 3.1.2-10 3.14.4-3]")("a will is sent 
   await s.gets(sub, "malformed q1");
 });
 
-lastingClaim("[v5 3.1.2-8 3.1.3-9]")("a will waits for its delay or the end of its session, and a return cancels it", async (s) => {
+persistentClaim("[v5 3.1.2-8 3.1.3-9]")("a will waits for its delay or the end of its session, and a return cancels it", async (s) => {
   const { sub } = await s.pair(1);
   const properties = { willDelayInterval: 5, messageExpiryInterval: 3 };
   const leaving: RawClient[] = [];

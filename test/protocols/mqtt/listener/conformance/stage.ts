@@ -29,15 +29,15 @@ export function summary(packet: Packet): string {
 export class Stage {
   readonly mqtt: MqttScenario;
   readonly version: 4 | 5;
-  readonly isLasting: boolean;
+  readonly isPersistent: boolean;
   /** A name of one level. */
   readonly name: string;
   readonly #clients: RawClient[] = [];
 
-  constructor(mqtt: MqttScenario, version: 4 | 5, isLasting: boolean, name: string) {
+  constructor(mqtt: MqttScenario, version: 4 | 5, isPersistent: boolean, name: string) {
     this.mqtt = mqtt;
     this.version = version;
-    this.isLasting = isLasting;
+    this.isPersistent = isPersistent;
     this.name = name;
   }
 
@@ -50,8 +50,8 @@ export class Stage {
   /** Connections with the same role have the same client id. */
   async connect(role: string, nodeId: number, options: ConnectOptions = {}): Promise<RawClient> {
     const client = this.socket(nodeId);
-    const properties = { sessionExpiryInterval: this.isLasting ? 3_600 : 0, ...options.properties };
-    await client.connect({ clientId: `${this.name}${role}`, clean: !this.isLasting, ...options, properties });
+    const properties = { sessionExpiryInterval: this.isPersistent ? 3_600 : 0, ...options.properties };
+    await client.connect({ clientId: `${this.name}${role}`, clean: !this.isPersistent, ...options, properties });
     return client;
   }
 
@@ -99,7 +99,7 @@ export class Stage {
     try {
       await script(this);
     } catch (cause) {
-      throw new Error(`protocol level ${this.version}, ${this.isLasting ? "lasting" : "transient"} sessions: ${(cause as Error).stack}`);
+      throw new Error(`protocol level ${this.version}, ${this.isPersistent ? "persistent" : "transient"} sessions: ${(cause as Error).stack}`);
     } finally {
       for (const client of this.#clients) client.close();
     }
@@ -110,7 +110,7 @@ type Script = (stage: Stage) => Promise<void>;
 
 /**
  * Starts three brokers for the calling file. `claim(citations)(title, script)` declares a test that runs for each cited version and for both kinds of
- * session, all at the same time. `lastingClaim` leaves out the sessions that end with their connection.
+ * session, all at the same time. `persistentClaim` leaves out the sessions that end with their connection.
  */
 export function sharedStage() {
   let shared: MqttScenario | undefined;
@@ -134,7 +134,7 @@ export function sharedStage() {
       const mqtt = shared ?? assert.fail("the cluster has started");
       const { world } = mqtt.scenario;
       const versions = ([4, 5] as const).filter((version) => citations.includes(version === 4 ? "v3" : "v5"));
-      const all = versions.flatMap((version) => kinds.map((isLasting) => new Stage(mqtt, version, isLasting, `n${++stages}`)));
+      const all = versions.flatMap((version) => kinds.map((isPersistent) => new Stage(mqtt, version, isPersistent, `n${++stages}`)));
       const outcomes: unknown[] = [];
       const ended = (outcome: unknown): number => outcomes.push(outcome);
       for (const stage of all) world.after(0, "script", () => void stage.play(script).then(ended, ended));
@@ -143,5 +143,5 @@ export function sharedStage() {
       assert.equal(outcomes.length, all.length, "every run ends");
     });
   };
-  return { claim: declare([false, true]), lastingClaim: declare([true]) };
+  return { claim: declare([false, true]), persistentClaim: declare([true]) };
 }

@@ -3,7 +3,7 @@ import { numbers } from "../../../../simulation/scenarios/scenario.js";
 import { publishPacket } from "../../../../support/mqtt/raw-client.js";
 import { DENIED, EVERY_QOS, type Stage, sharedStage } from "./stage.js";
 
-const { claim, lastingClaim } = sharedStage();
+const { claim, persistentClaim } = sharedStage();
 
 /** Asserts the names that each filter matches among live and among retained messages. `N` stands for the name of the stage. */
 async function assertMatches(s: Stage, matches: Record<string, string[]>): Promise<void> {
@@ -99,7 +99,7 @@ claim("[v3 3.10.4-3] [v5 3.10.4-3]")("deliveries that have begun outlast their s
   for (const qos of [1, 2] as const) await pub.publish(s.name, "x", { qos });
   const [, messageId = 0] = await s.sees(sub, "x q1", "x q2");
   await sub.unsubscribe(`${s.name}/#`);
-  if (s.isLasting) {
+  if (s.isPersistent) {
     sub = await s.connect("sub", 3);
     await s.sees(sub, "x q1 dup", "x q2 dup");
   }
@@ -163,7 +163,7 @@ claim("[v5 4.8.2-3]")("each shared message reaches one member, with that member'
 });
 
 /** `sub` holds an unacknowledged shared message, and `other` is a second member. */
-async function lend(s: Stage, qos: 1 | 2) {
+async function dispatch(s: Stage, qos: 1 | 2) {
   const { pub: other, sub } = await s.pair();
   await sub.subscribe(`$share/g/${s.name}/${qos}`, { qos });
   await other.publish(`${s.name}/${qos}`, "x", { qos });
@@ -172,8 +172,8 @@ async function lend(s: Stage, qos: 1 | 2) {
   return { sub, other, messageId };
 }
 
-lastingClaim("[v5 4.8.2-4]")("a shared message with QoS 2 waits for its member", async (s) => {
-  const { sub, other, messageId } = await lend(s, 2);
+persistentClaim("[v5 4.8.2-4]")("a shared message with QoS 2 waits for its member", async (s) => {
+  const { sub, other, messageId } = await dispatch(s, 2);
   sub.close();
   await s.sleep();
   const [repeated] = await s.gets(await s.connect("sub", 3), "x q2 dup");
@@ -183,7 +183,7 @@ lastingClaim("[v5 4.8.2-4]")("a shared message with QoS 2 waits for its member",
 
 claim("[v5 4.8.2-5]")("when a member's session ends, another member gets its message with QoS 1, but not with QoS 2", async (s) => {
   for (const qos of [1, 2] as const) {
-    const { sub, other } = await lend(s, qos);
+    const { sub, other } = await dispatch(s, qos);
     await sub.disconnect({ properties: { sessionExpiryInterval: 0 } });
     await s.gets(other, ...(qos === 1 ? ["x q1"] : []));
   }
@@ -191,7 +191,7 @@ claim("[v5 4.8.2-5]")("when a member's session ends, another member gets its mes
 
 claim("[v5 4.8.2-6]")("a shared message that a member refuses reaches no other", async (s) => {
   for (const qos of [1, 2] as const) {
-    const { sub, other, messageId } = await lend(s, qos);
+    const { sub, other, messageId } = await dispatch(s, qos);
     sub.send({ cmd: qos === 1 ? "puback" : "pubrec", messageId, reasonCode: 0x80 }, { cmd: "disconnect" });
     await s.sees(sub, "end");
     await s.gets(other);

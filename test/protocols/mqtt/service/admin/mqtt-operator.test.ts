@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MqttClientsOptions } from "../../../../../src/client/index.js";
-import { lasting, MqttScenario } from "../../../../support/mqtt/mqtt-scenario.js";
+import { MqttScenario, persistent } from "../../../../support/mqtt/mqtt-scenario.js";
 
 const NOTHING = { online: 0, offline: 0, subscriptions: 0, sharedGroups: 0, backlog: 0, inflight: 0, outbox: 0, retained: 0, retainedBytes: 0, dropped: [] };
 const COMPLETE = { unavailableCoordinators: [], unreportedBrokers: [] };
@@ -24,12 +24,12 @@ test("sessions at coordinators and at hosts are listed, described and deleted, a
       const { items, next } = await admin.clients({ ...options, pageSize: 1 });
       return [...items.map(({ clientId }) => clientId), ...(next === undefined ? [] : await ids({ ...options, after: next }))];
     };
-    const away = await mqtt.raw(2, lasting("c-away"));
+    const away = await mqtt.raw(2, persistent("c-away"));
     for (const filter of ["a/#", "$share/g/a/1"]) await away.subscribe(filter);
     await away.disconnect();
     const slow = await mqtt.raw(3, { clientId: "b-slow", properties: { receiveMaximum: 1, maximumPacketSize: 200 } });
     await slow.subscribe("a/+", { nl: true }, { subscriptionIdentifier: 7 });
-    const writer = await mqtt.raw(1, { ...lasting("a-writer"), will: { topic: "gone", payload: Buffer.from("bye"), qos: 1, retain: true } });
+    const writer = await mqtt.raw(1, { ...persistent("a-writer"), will: { topic: "gone", payload: Buffer.from("bye"), qos: 1, retain: true } });
     for (const [at, payload] of ["x".repeat(300), "1", "2", "3"].entries()) await writer.publish(`a/${at}`, payload);
     await mqtt.scenario.sleep(1_000);
 

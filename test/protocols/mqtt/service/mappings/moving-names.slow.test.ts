@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { mappingLimits } from "../../../../../src/protocols/mqtt/model/mapping.js";
 import { MINUTE_MS, numbers, SECOND_MS } from "../../../../simulation/scenarios/scenario.js";
-import { lasting, MqttScenario } from "../../../../support/mqtt/mqtt-scenario.js";
+import { MqttScenario, persistent } from "../../../../support/mqtt/mqtt-scenario.js";
 import type { RawClient } from "../../../../support/mqtt/raw-client.js";
 
 /** Publishes `NAME NUMBER` through each broker while the steps run, and returns the acknowledged payloads. */
@@ -11,7 +11,7 @@ async function publishDuring(mqtt: MqttScenario, steps: readonly (() => Promise<
   const sent: string[] = [];
   let isDone = false;
   const publishers = numbers(6).map(async (device) => {
-    const client = await mqtt.raw(1 + (device % 3), device < 3 ? {} : lasting(`device-${device}`));
+    const client = await mqtt.raw(1 + (device % 3), device < 3 ? {} : persistent(`device-${device}`));
     for (let n = 0; !isDone; n++) {
       assert.equal(await client.publish(`s/${device}`, `s/${device} ${n}`, { qos: device < 2 ? 1 : 2, retain: true }), 0);
       sent.push(`s/${device} ${n}`);
@@ -49,10 +49,10 @@ test("every kind of subscriber gets each acknowledged message once while mapping
     await client.quire.topic("other").send(0, { key: "s/written-before-the-mapping" });
     const online = await Promise.all([
       ...[1, 2, 3].map((nodeId) => subscriber(mqtt.raw(nodeId))),
-      subscriber(mqtt.raw(2, lasting("online"))),
+      subscriber(mqtt.raw(2, persistent("online"))),
       subscriber(mqtt.raw(3), "$share/g/s/#"),
     ]);
-    await subscribeAndLeave(mqtt.raw(1, lasting("offline")));
+    await subscribeAndLeave(mqtt.raw(1, persistent("offline")));
     const behind = scenario.brokers.find((broker) => broker !== scenario.controller) ?? assert.fail();
     const link = scenario.network.link(scenario.controller?.machine.name ?? "", behind.machine.name);
     for (; link.extraDelayMs < 50; link.extraDelayMs += 25) await scenario.sleep(SECOND_MS / 2);
@@ -66,7 +66,7 @@ test("every kind of subscriber gets each acknowledged message once while mapping
       () => admin.unmap("s/+"),
     ]);
     link.extraDelayMs = 0;
-    const received = await Promise.all([...online, await mqtt.raw(2, lasting("offline"))].map((each) => mqtt.payloads(each)));
+    const received = await Promise.all([...online, await mqtt.raw(2, persistent("offline"))].map((each) => mqtt.payloads(each)));
     for (const payloads of received) assert.deepEqual(payloads.sort(), [...sent].sort());
     const newest = byName(sent).map((payloads) => payloads.at(-1));
     assert.deepEqual((await mqtt.payloads(await subscriber(mqtt.raw(1)))).sort(), newest);
@@ -75,7 +75,7 @@ test("every kind of subscriber gets each acknowledged message once while mapping
 test("added partitions keep the order of each name, and their records reach existing subscribers", () =>
   MqttScenario.run(async (mqtt) => {
     const topic = mqtt.client.quire.topic<number>("mqtt");
-    const subscribers = await Promise.all([subscriber(mqtt.raw(1)), subscriber(mqtt.raw(2, lasting("online")))]);
+    const subscribers = await Promise.all([subscriber(mqtt.raw(1)), subscriber(mqtt.raw(2, persistent("online")))]);
     const grow = (partitions: number) => () => topic.update({ partitions }).then(() => topic.send(partitions, { key: "s/new", partition: partitions - 1 }));
     const sent = await publishDuring(mqtt, [grow(2), grow(5)]);
     for (const payloads of await Promise.all(subscribers.map((each) => mqtt.payloads(each)))) {
@@ -100,7 +100,7 @@ test("a former topic stays a source until its retained messages have moved, and 
     const { quire } = mqtt.client;
     await quire.topic("alone").create({ replicas: 1 });
     await quire.mqtt().map("s/#", "alone");
-    const session = lasting("offline", { sessionExpiryInterval: 86_400 });
+    const session = persistent("offline", { sessionExpiryInterval: 86_400 });
     await subscribeAndLeave(mqtt.raw(1, session));
     const device = await mqtt.raw(1);
     await device.publish("s/1", "kept", { retain: true });

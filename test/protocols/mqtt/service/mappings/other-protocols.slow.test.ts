@@ -9,7 +9,7 @@ import { until, WAIT_MS_MAX } from "../../../../support/until.js";
 
 const cluster = sharedCluster({ kafka: true, amqp: true });
 
-/** Maps `TOPIC/#`. A device publishes to `TOPIC/up`, and two others, of which one has a lasting session, subscribe to `+/down/TOPIC`. */
+/** Maps `TOPIC/#`. A device publishes to `TOPIC/up`, and two others, of which one has a persistent session, subscribe to `+/down/TOPIC`. */
 async function devicesOf(topic: string, partitions?: number) {
   const quire = await cluster().brokers.connect();
   if (partitions !== undefined) await quire.topic(topic).create({ partitions });

@@ -3,19 +3,19 @@ import { test } from "node:test";
 import fc from "fast-check";
 import type { ReplicaSetId } from "../../../../../src/base/ids.js";
 import type { CoordinatorLimits } from "../../../../../src/protocols/mqtt/state/sessions/ledger.js";
-import type { SeatRequest, Step } from "../../../../../src/protocols/mqtt/state/sessions/steps.js";
+import type { HostRequest, Step } from "../../../../../src/protocols/mqtt/state/sessions/steps.js";
 import { packetIdOf } from "../../../../../src/protocols/mqtt/state/sessions/stored-session.js";
 import { Tables } from "../../../../../src/protocols/mqtt/state/sessions/tables.js";
 import { decodeTables, encodeTables } from "../../../../../src/protocols/mqtt/state/sessions/tables-snapshot.js";
 
 const SOURCE = 1 as ReplicaSetId;
-const PARCEL = { name: "n", record: "AAAA" };
+const PENDING_PUBLISH = { name: "n", record: "AAAA" };
 
 /** Applies each step also to a replica that restores its snapshot first, and compares the two. */
 class Replicas {
   readonly tables = new Tables();
   readonly #offsets = new Map<number, number>();
-  #seats = 0;
+  #lastConnectionId = 0;
 
   constructor(limits: Partial<CoordinatorLimits> = {}) {
     this.tables.ledger.limits = { ...this.tables.ledger.limits, ...limits };
@@ -35,17 +35,17 @@ class Replicas {
     return this.tables.sessions.byClientId.get(clientId);
   }
 
-  newSeat() {
-    return { host: `${this.#seats % 2}:x`, seat: ++this.#seats };
+  newConnectionId() {
+    return { host: `${this.#lastConnectionId % 2}:x`, seat: ++this.#lastConnectionId };
   }
 
-  connect(clientId: string, more: Partial<SeatRequest & { kind: "connect" }> = {}) {
-    return this.apply({ kind: "connect", clientId, user: "", cleanStart: false, expiryMs: 1_000, window: 3, ...more, ...this.newSeat() });
+  connect(clientId: string, more: Partial<HostRequest & { kind: "connect" }> = {}) {
+    return this.apply({ kind: "connect", clientId, user: "", cleanStart: false, expiryMs: 1_000, window: 3, ...more, ...this.newConnectionId() });
   }
 
-  ask(clientId: string, request: SeatRequest) {
-    const { host = "", seat = 0 } = this.session(clientId)?.connection ?? {};
-    return this.apply({ ...request, host, seat });
+  ask(clientId: string, request: HostRequest) {
+    const { host = "", seat: connectionId = 0 } = this.session(clientId)?.connection ?? {};
+    return this.apply({ ...request, host, seat: connectionId });
   }
 
   /** Creates a session that is offline. */
@@ -63,14 +63,14 @@ class Replicas {
     return offset;
   }
 
-  /** Acknowledges up to `count` flights, one at a time. */
+  /** Acknowledges up to `count` in-flight messages, one at a time. */
   take(clientId: string, count = Number.POSITIVE_INFINITY) {
     const taken = [];
     while (taken.length < count && this.session(clientId)?.isOnline) {
-      const [flight] = this.session(clientId)?.flights?.values() ?? [];
-      if (flight === undefined) break;
-      taken.push(flight);
-      this.ask(clientId, { kind: "acknowledge", released: [], finished: [flight.serial], lost: [] });
+      const [inflight] = this.session(clientId)?.inflightMessages?.values() ?? [];
+      if (inflight === undefined) break;
+      taken.push(inflight);
+      this.ask(clientId, { kind: "acknowledge", released: [], finished: [inflight.serial], lost: [] });
     }
     return taken;
   }
@@ -127,9 +127,9 @@ test("after any steps at the limits, a restored replica agrees, and the end of a
     const group = "$share/s/f";
     for (const [at, [choice, clientId, n]] of steps.entries()) {
       const [filter, isOdd, member] = [FILTERS[n % 3] as string, n % 2 === 1, groups.byFilter.get(group)?.members.get(clientId)];
-      const [seat, loans] = [member?.seat ?? replicas.newSeat(), [...(member?.loans.values() ?? [])].slice(0, n % 3)];
+      const [connectionId, deliveries] = [member?.seat ?? replicas.newConnectionId(), [...(member?.deliveries.values() ?? [])].slice(0, n % 3)];
       const connect = () =>
-        replicas.connect(clientId, { cleanStart: n % 7 === 0, expiryMs: (n % 5) * 20, will: isOdd ? { ...PARCEL, delayMs: n % 3 } : undefined });
+        replicas.connect(clientId, { cleanStart: n % 7 === 0, expiryMs: (n % 5) * 20, will: isOdd ? { ...PENDING_PUBLISH, delayMs: n % 3 } : undefined });
       const match = () => replicas.match(FILTERS.slice(n % 3), { source: (1 + (n % 2)) as ReplicaSetId, count: 3, gap: n % 5 });
       const subscribe = () => replicas.ask(clientId, { kind: "subscribe", filters: [[filter, n % 2, n % 5 === 0]], cut: [[SOURCE, 0]] });
       const scan = replicas.session(clientId)?.scans?.get(filter)?.serial ?? 0;
@@ -146,13 +146,24 @@ test("after any steps at the limits, a restored replica agrees, and the end of a
             found: [["r", 0]],
             rest: { cut: isOdd ? [[SOURCE, 0]] : [], after: "r", mappingsVersion: 0 },
           }),
-        () => replicas.ask(clientId, isOdd ? { kind: "receive", packetId: 1 + (n % 3), parcel: PARCEL } : { kind: "release", packetId: 1 + (n % 3) }),
-        () => replicas.ask(clientId, { kind: "adopt", filter: group, loans }),
-        () => replicas.apply({ kind: "join", filter: group, clientId, session: n % 2, epoch: at, isStored: isOdd, window: 2, cut: [], ...replicas.newSeat() }),
-        () => replicas.apply({ kind: isOdd ? "claim" : "settle", loans: loans.map(({ serial }) => serial), ...seat }),
-        () => replicas.apply(n % 5 === 0 ? { kind: "abandon", host: `${n % 2}:x` } : { kind: "leave", stays: isOdd, ...seat }),
+        () => replicas.ask(clientId, isOdd ? { kind: "receive", packetId: 1 + (n % 3), parcel: PENDING_PUBLISH } : { kind: "release", packetId: 1 + (n % 3) }),
+        () => replicas.ask(clientId, { kind: "adopt", filter: group, loans: deliveries }),
+        () =>
+          replicas.apply({
+            kind: "join",
+            filter: group,
+            clientId,
+            session: n % 2,
+            epoch: at,
+            isStored: isOdd,
+            window: 2,
+            cut: [],
+            ...replicas.newConnectionId(),
+          }),
+        () => replicas.apply({ kind: isOdd ? "claim" : "settle", loans: deliveries.map(({ serial }) => serial), ...connectionId }),
+        () => replicas.apply(n % 5 === 0 ? { kind: "abandon", host: `${n % 2}:x` } : { kind: "leave", stays: isOdd, ...connectionId }),
         () => replicas.apply(isOdd ? { kind: "expire", clientIds: CLIENTS } : { kind: "trim", source: SOURCE, before: n % 7 === 0 ? undefined : at >>> 2 }),
-        () => replicas.apply({ kind: "shipped", parcels: [...outbox.parcels.keys()].slice(0, 2), ...(isOdd && { failure: "refused" }) }),
+        () => replicas.apply({ kind: "shipped", parcels: [...outbox.entries.keys()].slice(0, 2), ...(isOdd && { failure: "refused" }) }),
       ];
       replicas.tables.apply({ kind: "time", earliestMs: at, latestMs: at });
       actions[choice % actions.length]?.();
@@ -161,7 +172,7 @@ test("after any steps at the limits, a restored replica agrees, and the end of a
     for (const clientId of CLIENTS) replicas.apply({ kind: "delete", clientId });
     for (const { clientId, session, epoch } of groups.byFilter.get(group)?.members.values() ?? [])
       replicas.apply({ kind: "expel", filter: group, clientId, session, epoch });
-    replicas.apply({ kind: "shipped", parcels: [...outbox.parcels.keys()] });
+    replicas.apply({ kind: "shipped", parcels: [...outbox.entries.keys()] });
     const { serial: _serial, ...counts } = ledger.counts;
     assert.deepEqual(new Set([...Object.values(counts), backlogs.lists.size, backlogs.tracks.size, groups.byFilter.size]), new Set([0]));
   }));
@@ -204,9 +215,9 @@ test("packet ids wrap around those in use, and a repeated acknowledgement does n
   replicas.subscribed("a", "f");
   replicas.connect("a");
   replicas.match(["f"], { count: 2 });
-  const second: SeatRequest = { kind: "acknowledge", released: [], finished: [2], lost: [] };
+  const second: HostRequest = { kind: "acknowledge", released: [], finished: [2], lost: [] };
   replicas.ask("a", second);
-  Object.assign(replicas.session("a") ?? {}, { lastFlight: 0x7ffe });
+  Object.assign(replicas.session("a") ?? {}, { lastInflightSerial: 0x7ffe });
   replicas.match(["f"], { count: 2 });
   replicas.ask("a", second);
   assert.deepEqual(
@@ -217,16 +228,16 @@ test("packet ids wrap around those in use, and a repeated acknowledgement does n
 
 test("no message overtakes one that a full outbox has refused", () => {
   const replicas = new Replicas({ outboxBytes: 1 });
-  const receive = (packetId: number) => replicas.ask("a", { kind: "receive", packetId, parcel: PARCEL });
+  const receive = (packetId: number) => replicas.ask("a", { kind: "receive", packetId, parcel: PENDING_PUBLISH });
   replicas.connect("a");
   assert.deepEqual([receive(1), receive(1), receive(2)], [undefined, undefined, "full"]);
-  replicas.apply({ kind: "shipped", parcels: [...replicas.tables.outbox.parcels.keys()] });
+  replicas.apply({ kind: "shipped", parcels: [...replicas.tables.outbox.entries.keys()] });
   assert.equal(receive(3), "full");
   replicas.connect("a");
   assert.equal(receive(2), undefined);
 });
 
-test("a full coordinator refuses only new lasting sessions", () => {
+test("a full coordinator refuses only new persistent sessions", () => {
   const replicas = new Replicas({ sessionBytes: 200 });
   replicas.subscribed("a", "f");
   assert.deepEqual([replicas.connect("b"), replicas.connect("a"), replicas.connect("c", { expiryMs: 0 })], ["full", undefined, undefined]);
@@ -240,7 +251,8 @@ test("each level of a filter with wildcards counts towards the size of a coordin
 
 test("a client that hoards packet ids leaves others their share", () => {
   const replicas = new Replicas({ receivedIds: 3, receivedIdsWhenShort: 2 });
-  const accepted = (clientId: string) => [1, 2, 3, 4].filter((packetId) => !replicas.ask(clientId, { kind: "receive", packetId, parcel: PARCEL })).length;
+  const accepted = (clientId: string) =>
+    [1, 2, 3, 4].filter((packetId) => !replicas.ask(clientId, { kind: "receive", packetId, parcel: PENDING_PUBLISH })).length;
   for (const clientId of CLIENTS) replicas.connect(clientId);
   assert.deepEqual(CLIENTS.map(accepted), [3, 2, 2]);
 });

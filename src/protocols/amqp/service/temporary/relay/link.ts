@@ -29,7 +29,7 @@ export class Link<Out extends Protocol, In extends Protocol> {
   readonly #pipe: BytePipe;
   readonly #reader = new FrameReader();
   readonly #unanswered = new InFlightMap<number, (outcome: unknown) => void>();
-  #outbox = new ByteQueue();
+  #sendQueue = new ByteQueue();
   #lastId = 0;
   #inFlightBytes = 0;
   #isFlushDue = false;
@@ -42,12 +42,12 @@ export class Link<Out extends Protocol, In extends Protocol> {
   }
 
   get isCongested(): boolean {
-    return this.#outbox.length >= temporaryLimits.backlogBytes;
+    return this.#sendQueue.length >= temporaryLimits.backlogBytes;
   }
 
   /** Whether further messages must be refused. One message for many queues could otherwise end the link, which all clients share. */
   get isFull(): boolean {
-    return this.#outbox.length >= temporaryLimits.refusalBytes;
+    return this.#sendQueue.length >= temporaryLimits.refusalBytes;
   }
 
   tell(note: Note<Out>, messages = NO_MESSAGES): void {
@@ -67,7 +67,7 @@ export class Link<Out extends Protocol, In extends Protocol> {
   close(error: QuireError): void {
     if (this.#failure !== undefined) return;
     this.#failure = error;
-    this.#outbox = new ByteQueue();
+    this.#sendQueue = new ByteQueue();
     this.#pipe.close();
     for (const done of this.#unanswered.values()) done(new NoAnswerError(error, true));
     this.#unanswered.clear();
@@ -76,7 +76,7 @@ export class Link<Out extends Protocol, In extends Protocol> {
 
   #send(frame: Frame): void {
     if (this.#failure !== undefined) return;
-    writeFrame(this.#outbox, frame);
+    writeFrame(this.#sendQueue, frame);
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     this.#clock.soon(() => {
@@ -87,12 +87,12 @@ export class Link<Out extends Protocol, In extends Protocol> {
 
   #flush(): void {
     const { chunkBytes, linkBytes } = temporaryLimits;
-    if (this.#outbox.length > linkBytes) this.close(new QuireError("BROKER_UNREACHABLE", `more than ${linkBytes} bytes wait for the other broker`));
+    if (this.#sendQueue.length > linkBytes) this.close(new QuireError("BROKER_UNREACHABLE", `more than ${linkBytes} bytes wait for the other broker`));
     const wasCongested = this.isCongested;
-    while (this.#outbox.length > 0 && this.#inFlightBytes < 2 * chunkBytes) {
-      const bytes = Math.min(this.#outbox.length, chunkBytes);
+    while (this.#sendQueue.length > 0 && this.#inFlightBytes < 2 * chunkBytes) {
+      const bytes = Math.min(this.#sendQueue.length, chunkBytes);
       this.#inFlightBytes += bytes;
-      this.#pipe.send(this.#outbox.take(bytes), () => {
+      this.#pipe.send(this.#sendQueue.take(bytes), () => {
         this.#inFlightBytes -= bytes;
         this.#flush();
       });

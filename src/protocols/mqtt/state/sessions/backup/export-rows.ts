@@ -14,7 +14,7 @@ const RUNS_PER_ROW = 2_000;
 
 /** Returns the state that would remain if all connections ended, without wills and the outbox. Empty if nothing would remain. */
 export function exportRows(tables: Tables, sources: readonly RowOf<"source">[], mappingsVersion = 0): string[] {
-  if (lastingIn(tables) === 0) return [];
+  if (persistentIn(tables) === 0) return [];
   const pages: string[] = [];
   let [rows, bytes]: [string[], number] = [[], 0];
   for (const row of rowsOf(tables, { sources, mappingsVersion })) {
@@ -29,14 +29,14 @@ export function exportRows(tables: Tables, sources: readonly RowOf<"source">[], 
   return [...pages, `[${rows.join()}]`];
 }
 
-export function lastingSessionsIn({ sessions }: Tables): number {
+export function persistentSessionsIn({ sessions }: Tables): number {
   let count = 0;
   for (const { expiryMs } of sessions.byClientId.values()) if (expiryMs > 0) count += 1;
   return count;
 }
 
-/** Returns the number of lasting sessions and shared groups. */
-export const lastingIn = (tables: Tables): number => lastingSessionsIn(tables) + tables.groups.byFilter.size;
+/** Returns the number of persistent sessions and shared groups. */
+export const persistentIn = (tables: Tables): number => persistentSessionsIn(tables) + tables.groups.byFilter.size;
 
 function* rowsOf({ sessions, groups, backlogs }: Tables, layout: Layout): Generator<SavedRow> {
   yield* layout.sources;
@@ -46,11 +46,11 @@ function* rowsOf({ sessions, groups, backlogs }: Tables, layout: Layout): Genera
 }
 
 function* sessionRows(session: StoredSession, layout: Layout): Generator<SavedRow> {
-  yield ["session", session.clientId, session.serial, session.user, session.expiryMs, session.lost, session.lastFlight];
+  yield ["session", session.clientId, session.serial, session.user, session.expiryMs, session.lost, session.lastInflightSerial];
   for (const subscription of session.subscriptions) yield ["subscription", subscription.list.filter, subscription.grant, takenBy(subscription)];
   for (const [filter, { grant }] of session.shares ?? []) yield ["subscription", filter, grant, []];
   for (const scan of session.scans?.values() ?? []) yield scanRow(scan, layout);
-  for (const { source, offset, serial, grants, isReleased = false, retainedName = "" } of session.flights?.values() ?? [])
+  for (const { source, offset, serial, grants, isReleased = false, retainedName = "" } of session.inflightMessages?.values() ?? [])
     yield ["flight", source, offset, serial, grants, isReleased, retainedName];
   for (const packetId of session.received?.keys() ?? []) yield ["received", packetId];
 }
@@ -65,11 +65,11 @@ function scanRow({ filter, cut, after, mappingsVersion }: Scan, layout: Layout):
 function* groupRows({ filter, members, returned, lost, subscription }: SharedGroup): Generator<SavedRow> {
   const stored = [...members.values()].filter(({ isStored }) => isStored);
   if (stored.length === 0) return;
-  for (const { clientId, session, loans } of stored) {
+  for (const { clientId, session, deliveries } of stored) {
     yield ["member", filter, clientId, session];
-    for (const { source, offset, isClaimed } of loans.values()) if (isClaimed) yield ["loan", source, offset, true];
+    for (const { source, offset, isClaimed } of deliveries.values()) if (isClaimed) yield ["loan", source, offset, true];
   }
-  const unclaimed = [...members.values()].flatMap(({ loans }) => [...loans.values()].filter(({ isClaimed }) => !isClaimed));
+  const unclaimed = [...members.values()].flatMap(({ deliveries }) => [...deliveries.values()].filter(({ isClaimed }) => !isClaimed));
   for (const { source, offset } of [...unclaimed.sort((a, b) => a.serial - b.serial), ...returned]) yield ["loan", source, offset, false];
   yield ["group", lost, takenBy(subscription)];
 }

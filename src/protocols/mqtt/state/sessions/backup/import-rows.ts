@@ -7,7 +7,7 @@ import type { Ledger } from "../ledger.js";
 import type { Subscriber, Subscription } from "../match-list.js";
 import type { SessionTable } from "../session-table.js";
 import type { Member, SharedGroups } from "../shared-groups.js";
-import type { Flight, Place } from "../steps.js";
+import type { InflightMessage, Place } from "../steps.js";
 import { packetIdOf, type StoredSession } from "../stored-session.js";
 import type { RestoredPartition } from "./restore-steps.js";
 import type { RowOf, SavedCut, SavedRow } from "./saved-rows.js";
@@ -20,7 +20,7 @@ export interface ImportTarget {
   readonly groups: SharedGroups;
 }
 
-/** A flight without a record stays, because its client may need a PUBREL. Its host finds no message here, and counts the loss. */
+/** An in-flight message without a record stays, because its client may need a PUBREL. Its host finds no message here, and counts the loss. */
 const NOWHERE: Place = { source: replicaSetId(-1), offset: -1 };
 
 /**
@@ -49,8 +49,8 @@ class RowImport {
   readonly #taken = new Map<Subscription, SavedCut>();
   #session: StoredSession | undefined;
   #member: Member | undefined;
-  #lastFlight = 0;
-  #lostFlights = 0;
+  #lastInflightSerial = 0;
+  #lostInflight = 0;
   readonly #droppedBefore: number;
   readonly #mappingsVersion: number;
 
@@ -73,13 +73,13 @@ class RowImport {
       case "scan":
         return session && this.#addScan(session, row);
       case "flight":
-        return session && this.#addFlight(session, row);
+        return session && this.#addInflight(session, row);
       case "received":
         return session && this.#addReceived(session, row);
       case "member":
         return this.#addMember(row);
       case "loan":
-        return member && this.#addLoan(member, row);
+        return member && this.#addSharedDelivery(member, row);
       case "group":
         return member && this.#endGroup(member, row);
       case "run":
@@ -96,7 +96,7 @@ class RowImport {
       for (const track of subscription.list.tracks) track.move(subscription, track.offsets.ordinalOf(taken.get(track.source) ?? 0));
     }
     for (const source of this.#missing) backlogs.trim({ kind: "trim", source });
-    return this.#lostFlights + (ledger.dropped.retention ?? 0) - this.#droppedBefore;
+    return this.#lostInflight + (ledger.dropped.retention ?? 0) - this.#droppedBefore;
   }
 
   #addSource([, source, topicId, partition, position]: RowOf<"source">): void {
@@ -107,12 +107,12 @@ class RowImport {
   }
 
   /** A client that has connected meanwhile keeps its new session. */
-  #addSession([, clientId, serial, user, expiryMs, lost, lastFlight]: RowOf<"session">): void {
+  #addSession([, clientId, serial, user, expiryMs, lost, lastInflightSerial]: RowOf<"session">): void {
     const { sessions, ledger } = this.#tables;
     this.#session = undefined;
-    this.#lastFlight = 0;
+    this.#lastInflightSerial = 0;
     if (sessions.byClientId.has(clientId) || ledger.isFull) return;
-    this.#session = Object.assign(sessions.create(clientId, serial), { user, expiryMs, lost, lastFlight, sinceMs: ledger.time.latestMs });
+    this.#session = Object.assign(sessions.create(clientId, serial), { user, expiryMs, lost, lastInflightSerial, sinceMs: ledger.time.latestMs });
     ledger.counts.serial = Math.max(ledger.counts.serial, serial);
   }
 
@@ -137,35 +137,41 @@ class RowImport {
       });
   }
 
-  #addFlight(session: StoredSession, [, source, offset, serial, grants, isReleased, retainedName]: RowOf<"flight">): void {
-    if (serial <= this.#lastFlight || serial > session.lastFlight || session.flights?.has(packetIdOf(serial))) return;
+  #addInflight(session: StoredSession, [, source, offset, serial, grants, isReleased, retainedName]: RowOf<"flight">): void {
+    if (serial <= this.#lastInflightSerial || serial > session.lastInflightSerial || session.inflightMessages?.has(packetIdOf(serial))) return;
     const place = this.#placeOf(source, offset);
-    const flight: Flight = { ...(place ?? NOWHERE), serial, grants, ...(isReleased && { isReleased }), ...(retainedName !== "" && { retainedName }) };
-    session.flights = (session.flights ?? new Map()).set(packetIdOf(serial), flight);
-    this.#tables.ledger.counts.flights += weightOf(flight);
-    this.#lastFlight = serial;
-    if (place === undefined && !isReleased) this.#lostFlights += 1;
+    const inflight: InflightMessage = {
+      ...(place ?? NOWHERE),
+      serial,
+      grants,
+      ...(isReleased && { isReleased }),
+      ...(retainedName !== "" && { retainedName }),
+    };
+    session.inflightMessages = (session.inflightMessages ?? new Map()).set(packetIdOf(serial), inflight);
+    this.#tables.ledger.counts.flights += weightOf(inflight);
+    this.#lastInflightSerial = serial;
+    if (place === undefined && !isReleased) this.#lostInflight += 1;
   }
 
-  /** The message is among the restored records, so the id waits for no parcel. */
+  /** The message is among the restored records, so the id waits for no pending publish. */
   #addReceived(session: StoredSession, [, packetId]: RowOf<"received">): void {
     if (!session.received?.has(packetId)) this.#tables.ledger.counts.receivedIds += 1;
     session.received = (session.received ?? new Map()).set(packetId, 0);
   }
 
-  /** The coordinator of the session was saved at another moment, so epochs and the serials of loans begin again. */
+  /** The coordinator of the session was saved at another moment, so epochs and the serials of shared deliveries begin again. */
   #addMember([, filter, clientId, session]: RowOf<"member">): void {
     const { groups, ledger } = this.#tables;
     const isSkipped = groups.byFilter.get(filter)?.members.has(clientId) || ledger.isFull;
     this.#member = isSkipped ? undefined : groups.addMember({ filter, clientId, session, epoch: 0 }, true);
   }
 
-  #addLoan({ group, loans }: Member, [, source, offset, isClaimed]: RowOf<"loan">): void {
+  #addSharedDelivery({ group, deliveries }: Member, [, source, offset, isClaimed]: RowOf<"loan">): void {
     const { ledger } = this.#tables;
     const place = this.#placeOf(source, offset);
     if (place === undefined) return this.#lose([group], 1, group.filter);
     const serial = ledger.nextSerial();
-    if (isClaimed) loans.set(serial, { ...place, serial, isClaimed });
+    if (isClaimed) deliveries.set(serial, { ...place, serial, isClaimed });
     else group.returned.push(place);
     ledger.counts.flights += 1;
   }

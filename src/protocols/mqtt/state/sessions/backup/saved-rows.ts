@@ -13,7 +13,7 @@ export type SavedCut = readonly (readonly [source: number, offset: number])[];
 export type SavedRow =
   /** The position is -1 if no subscription has needed the source. */
   | readonly ["source", source: number, topicId: string, partition: number, position: number]
-  | readonly ["session", clientId: string, serial: number, user: string, expiryMs: number, lost: number, lastFlight: number]
+  | readonly ["session", clientId: string, serial: number, user: string, expiryMs: number, lost: number, lastInflightSerial: number]
   /** The subscription has taken the runs of its filter before `taken`. */
   | readonly ["subscription", filter: string, grant: Grant, taken: SavedCut]
   | readonly ["scan", filter: string, cut: SavedCut, after: string]

@@ -69,11 +69,11 @@ test("valid rows in any order name no offset beyond the restored records, and le
     const tables = decodeTables(encodeTables(first));
     for (const { source, offsets } of tables.backlogs.tracks) assert.ok(source === SOURCE && offsets.offsetAt(offsets.end - 1) < endOffset);
     tables.apply(CONNECT);
-    for (const { offset } of tables.sessions.byClientId.get("a")?.flights?.values() ?? []) assert.ok(offset < endOffset);
+    for (const { offset } of tables.sessions.byClientId.get("a")?.inflightMessages?.values() ?? []) assert.ok(offset < endOffset);
     for (const clientId of ["a", "b"]) tables.apply({ kind: "delete", clientId });
     tables.apply({ kind: "expel", filter: "$share/g/y", clientId: "a", session: 3, epoch: 0 });
-    const { bytes, flights, receivedIds } = tables.ledger.counts;
-    assert.deepEqual([bytes, flights, receivedIds, tables.backlogs.lists.size, tables.backlogs.tracks.size], [0, 0, 0, 0, 0]);
+    const { bytes, flights: inflightMessages, receivedIds } = tables.ledger.counts;
+    assert.deepEqual([bytes, inflightMessages, receivedIds, tables.backlogs.lists.size, tables.backlogs.tracks.size], [0, 0, 0, 0, 0]);
   });
   fc.assert(property, { seed: 1, numRuns: 300 });
 });

@@ -7,22 +7,22 @@ import { encodeRecords } from "../../../server/routing/encode-batch.js";
 import type { Outcome } from "../../../server/routing/peer-outcome.js";
 import type { MessageRecord } from "../model/message-record.js";
 import type { Grant } from "../model/subscription.js";
-import type { SeatEnd } from "../state/sessions/ledger.js";
-import type { Flight, Loan, Parcel, Scan, SeatRequest } from "../state/sessions/steps.js";
+import type { EvictionReason } from "../state/sessions/ledger.js";
+import type { HostRequest, InflightMessage, PendingPublish, Scan, SharedDelivery } from "../state/sessions/steps.js";
 
-export const SEATS_LINE = "seats";
+export const SESSIONS_LINE = "seats";
 
-export type HostNote = readonly [id: number, seat: number, request: SeatRequest];
+export type HostNote = readonly [id: number, connectionId: number, request: HostRequest];
 
-export type Given = readonly (Flight | Loan)[];
+export type Given = readonly (InflightMessage | SharedDelivery)[];
 
 export type CoordinatorNote =
-  /** The first note: all seats of the host, with all their flights or loans. The host then repeats its unanswered requests. */
-  | readonly ["welcome", seats: readonly (readonly [seat: number, given: Given])[]]
+  /** The first note: all connections of the host, with all their in-flight messages or shared deliveries. The host then repeats its unanswered requests. */
+  | readonly ["welcome", connections: readonly (readonly [connectionId: number, given: Given])[]]
   | readonly ["answer", id: number, outcome: Outcome]
-  | readonly ["given", seat: number, given: Given]
-  /** The seat has ended, or is about to be taken over. */
-  | readonly ["end", seat: number, why: SeatEnd];
+  | readonly ["given", connectionId: number, given: Given]
+  /** The connection has ended, or is about to be taken over. */
+  | readonly ["end", connectionId: number, why: EvictionReason];
 
 export interface Connected {
   readonly session: number;
@@ -30,7 +30,7 @@ export interface Connected {
   readonly isPresent: boolean;
   readonly repeatsThrough: number;
   readonly grants: readonly (readonly [filter: string, grant: Grant])[];
-  readonly flights: readonly Flight[];
+  readonly flights: readonly InflightMessage[];
   readonly scans: readonly Scan[];
   /** The ids that wait for PUBREL. Their messages are in their topics. */
   readonly receivedIds: readonly number[];
@@ -43,10 +43,10 @@ export interface Answers {
   readonly page: Scan | null;
   /** Whether the id was known. */
   readonly release: boolean;
-  readonly join: readonly Loan[];
+  readonly join: readonly SharedDelivery[];
 }
 
-export type AnswerTo<Request extends SeatRequest> = Request["kind"] extends keyof Answers ? Answers[Request["kind"]] : null;
+export type AnswerTo<Request extends HostRequest> = Request["kind"] extends keyof Answers ? Answers[Request["kind"]] : null;
 
 /** Returns the partition that coordinates a client id or a shared filter. `$mqtt` must exist. */
 export function coordinatorOf(view: ClusterView, key: string): ReplicaSetId {
@@ -54,4 +54,4 @@ export function coordinatorOf(view: ClusterView, key: string): ReplicaSetId {
   return (partitions[partitionOfKey(Buffer.from(key), partitions.length)] as PartitionInfo).replicaSetId;
 }
 
-export const parcelOf = (name: string, record: MessageRecord): Parcel => ({ name, record: encodeRecords([record], 0).body.toString("base64") });
+export const pendingPublishOf = (name: string, record: MessageRecord): PendingPublish => ({ name, record: encodeRecords([record], 0).body.toString("base64") });

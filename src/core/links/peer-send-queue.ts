@@ -1,12 +1,12 @@
 import { limits, MIB } from "../../base/limits.js";
 import type { Serialized } from "../../wire/protobuf/message-parts.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
-import { encodePeerMessageInParts, type LeadershipsMessage, type OutgoingMessage, type Parcel, parcelsOf } from "./peer-message-codec.js";
+import { type EnvelopePart, encodePeerMessageInParts, type LeadershipsMessage, type OutgoingMessage, partsOf } from "./peer-message-codec.js";
 
-/** The maximum total size of the parcels in one message. A larger parcel has a message of its own. */
+/** The maximum total size of the parts in one message. A larger part has a message of its own. */
 const MESSAGE_BYTES = limits.sharedMessageBytes;
 /**
- * While gRPC buffers this many bytes, further envelopes wait in the outbox, where `clear` can still drop them. The
+ * While gRPC buffers this many bytes, further envelopes wait in the send queue, where `clear` can still drop them. The
  * buffered bytes are enough to keep the connection busy.
  */
 const IN_FLIGHT_BYTES_MAX = 2 * MIB;
@@ -19,10 +19,10 @@ export type WriteMessage = (message: Serialized, taken: () => void) => void;
 type Status = Pick<OutgoingMessage, "diskRoom" | "wallMs">;
 
 /** The bounded send queue of one outgoing stream. It puts envelopes of many replica sets into one message. */
-export class PeerOutbox {
+export class PeerSendQueue {
   readonly #write: WriteMessage;
   readonly #bytesMax: number;
-  #parcels: Parcel[] = [];
+  #envelopes: EnvelopePart[] = [];
   #queuedBytes = 0;
   #pushedBytes = 0;
   #inFlightBytes = 0;
@@ -57,10 +57,10 @@ export class PeerOutbox {
    */
   push(envelope: ReplicaEnvelope): boolean {
     if (this.bytes >= this.#bytesMax) return false;
-    const parcels = parcelsOf(envelope);
+    const envelopes = partsOf(envelope);
     let bytes = 0;
-    for (const parcel of parcels) bytes += parcel.bytes;
-    for (const parcel of parcels) this.#parcels.push(parcel);
+    for (const item of envelopes) bytes += item.bytes;
+    for (const item of envelopes) this.#envelopes.push(item);
     this.#queuedBytes += bytes;
     this.#pushedBytes += bytes;
     return true;
@@ -94,14 +94,14 @@ export class PeerOutbox {
   flush(): void {
     while (
       this.#inFlightBytes < IN_FLIGHT_BYTES_MAX &&
-      (this.#parcels.length + this.#leaderships.length + this.#notes.length > 0 || this.#status !== undefined)
+      (this.#envelopes.length + this.#leaderships.length + this.#notes.length > 0 || this.#status !== undefined)
     ) {
       const leaderships = this.#leaderships.shift();
       const status = this.#status;
       this.#status = undefined;
       const notes = this.#notes.length === 0 ? undefined : this.#notes.splice(0);
       this.#notesBytes = 0;
-      const message = encodePeerMessageInParts({ parcels: this.#take(), notes, ...(leaderships && { leaderships }), ...status });
+      const message = encodePeerMessageInParts({ envelopes: this.#take(), notes, ...(leaderships && { leaderships }), ...status });
       this.#inFlightBytes += message.length;
       this.#write(message, () => {
         this.#inFlightBytes -= message.length;
@@ -112,23 +112,23 @@ export class PeerOutbox {
 
   /** Drops the queued envelopes. */
   clear(): void {
-    this.#parcels = [];
+    this.#envelopes = [];
     this.#queuedBytes = 0;
   }
 
   /**
-   * Removes the parcels of the next message from the queue. Uses `splice` instead of a read position, because a queue
-   * that is never empty would otherwise keep all sent parcels in memory.
+   * Removes the parts of the next message from the queue. Uses `splice` instead of a read position, because a queue
+   * that is never empty would otherwise keep all sent parts in memory.
    */
-  #take(): Parcel[] {
+  #take(): EnvelopePart[] {
     let count = 0;
     let bytes = 0;
-    for (const parcel of this.#parcels) {
-      if (bytes > 0 && bytes + parcel.bytes > MESSAGE_BYTES) break;
-      bytes += parcel.bytes;
+    for (const item of this.#envelopes) {
+      if (bytes > 0 && bytes + item.bytes > MESSAGE_BYTES) break;
+      bytes += item.bytes;
       count += 1;
     }
     this.#queuedBytes -= bytes;
-    return this.#parcels.splice(0, count);
+    return this.#envelopes.splice(0, count);
   }
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../../src/base/errors.js";
-import { Outbox } from "../../../../../src/protocols/amqp/listener/channel/outbox.js";
+import { PublishBatcher } from "../../../../../src/protocols/amqp/listener/channel/publish-batcher.js";
 import type { Content } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
 import { UnconfirmedMemory } from "../../../../../src/protocols/amqp/listener/connection/unconfirmed-memory.js";
 import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
@@ -36,18 +36,18 @@ function setUp() {
   const holds: { readonly until: Promise<unknown>; readonly reason: string | undefined }[] = [];
   const hold = (until: Promise<unknown>, reason?: string) => void holds.push({ until, reason });
   const port = { routing: { clock }, isOpen: true, hold, connection: { unconfirmed: new UnconfirmedMemory(hold) } };
-  const outbox = new Outbox(port, { finished: (tag, refusal) => outcomes.push([tag, refusal?.error.reason]), flush() {} });
+  const batcher = new PublishBatcher(port, { finished: (tag, refusal) => outcomes.push([tag, refusal?.error.reason]), flush() {} });
   const add = (queues: readonly FakeQueue[], tag: number, content: Content = { body: Buffer.alloc(0), properties: {} }) =>
-    outbox.add({ message: { exchange: "", routingKey: `${tag}`, ...content }, queues: queues as unknown as AmqpQueue[], delayed: new Set() }, tag);
+    batcher.add({ message: { exchange: "", routingKey: `${tag}`, ...content }, queues: queues as unknown as AmqpQueue[], delayed: new Set() }, tag);
   const publish = (queues: readonly FakeQueue[], ...tags: number[]) => {
     for (const tag of tags) add(queues, tag);
-    outbox.flush(call);
+    batcher.flush(call);
   };
   const nextAttempt = () => {
     clock.advance(amqpLimits.fullDiskRetryMs);
     return settle();
   };
-  return { port, outbox, outcomes, holds, add, publish, nextAttempt, queue: fakeQueue() };
+  return { port, batcher, outcomes, holds, add, publish, nextAttempt, queue: fakeQueue() };
 }
 
 test("a message is finished when all its queues have answered, and one refusal is its outcome", async () => {
@@ -61,7 +61,7 @@ test("a message is finished when all its queues have answered, and one refusal i
 });
 
 test("a full disk blocks the publisher, and its messages are written in order when there is space", async () => {
-  const { outbox, outcomes, holds, publish, nextAttempt, queue } = setUp();
+  const { batcher, outcomes, holds, publish, nextAttempt, queue } = setUp();
   publish([queue], 1, 2);
   publish([queue], 3);
   await queue.batch(0).answer(DISK_FULL);
@@ -74,7 +74,7 @@ test("a full disk blocks the publisher, and its messages are written in order wh
   assert.deepEqual(queue.batch(3).tags, [1, 2, 3, 4]);
   await queue.batch(3).answer();
   await (holds[0] ?? assert.fail("the publisher is held")).until;
-  assert.deepEqual([outcomes.flat().filter(Boolean), outbox.settled()], [[1, 2, 3, 4], undefined]);
+  assert.deepEqual([outcomes.flat().filter(Boolean), batcher.settled()], [[1, 2, 3, 4], undefined]);
 });
 
 test("messages that met a full disk are refused if a later one was written, so that none overtakes another", async () => {
@@ -88,13 +88,13 @@ test("messages that met a full disk are refused if a later one was written, so t
 });
 
 test("a closed channel stops waiting for disk space", async () => {
-  const { port, outbox, outcomes, publish, nextAttempt, queue } = setUp();
+  const { port, batcher, outcomes, publish, nextAttempt, queue } = setUp();
   publish([queue], 1);
   await queue.batch(0).answer(DISK_FULL);
   port.isOpen = false;
   await nextAttempt();
   await queue.batch(1).answer(DISK_FULL);
-  await outbox.settled();
+  await batcher.settled();
   assert.deepEqual(outcomes, [[1, "DISK_FULL"]]);
 });
 
@@ -104,12 +104,12 @@ test("publishes pause while small messages keep much memory, in their headers or
     () => ({ body: Buffer.alloc(0), properties: { headers } }),
     () => ({ body: Buffer.alloc(amqpLimits.unconfirmedBytes / 8).subarray(0, 1), properties: {} }),
   ]) {
-    const { outbox, holds, add, queue } = setUp();
+    const { batcher, holds, add, queue } = setUp();
     for (let tag = 1; tag < 8; tag++) add([queue], tag, contentOf());
     assert.equal(holds.length, 0);
     add([queue], 8, contentOf());
     assert.equal(holds.length, 1);
-    outbox.flush(call);
+    batcher.flush(call);
     await queue.batch(0).answer();
     await (holds[0] ?? assert.fail("the publisher is held")).until;
   }

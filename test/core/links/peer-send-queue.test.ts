@@ -4,17 +4,17 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { limits, MIB } from "../../../src/base/limits.js";
 import { decodePeerMessage } from "../../../src/core/links/peer-message-codec.js";
-import { PeerOutbox } from "../../../src/core/links/peer-outbox.js";
+import { PeerSendQueue } from "../../../src/core/links/peer-send-queue.js";
 import { joined } from "../../../src/wire/protobuf/message-parts.js";
 import { appendEnvelope, heartbeatEnvelope, snapshotEnvelope } from "./peer-arbitraries.js";
 
-function outbox(bytesMax = 8 * MIB) {
+function sendQueue(bytesMax = 8 * MIB) {
   const written: { readonly message: Buffer; readonly taken: () => void }[] = [];
-  return { written, box: new PeerOutbox(bytesMax, (message, taken) => written.push({ message: joined(message), taken })) };
+  return { written, box: new PeerSendQueue(bytesMax, (message, taken) => written.push({ message: joined(message), taken })) };
 }
 
 test("a thousand envelopes of one turn are sent in one message", () => {
-  const { box, written } = outbox();
+  const { box, written } = sendQueue();
   for (let round = 0; round < 1_000; round++) assert.ok(box.push(heartbeatEnvelope(round)));
   box.flush();
   assert.equal(written.length, 1);
@@ -22,14 +22,14 @@ test("a thousand envelopes of one turn are sent in one message", () => {
 });
 
 test("two batches that have just passed half a megabyte share a message", () => {
-  const { box, written } = outbox();
+  const { box, written } = sendQueue();
   for (const round of [0, 1]) box.push(appendEnvelope(MIB / 2 + 16_384, round));
   box.flush();
   assert.equal(written.length, 1);
 });
 
-test("messages have about a megabyte, and the outbox keeps the rest while the connection has two megabytes to send", () => {
-  const { box, written } = outbox();
+test("messages have about a megabyte, and the send queue keeps the rest while the connection has two megabytes to send", () => {
+  const { box, written } = sendQueue();
   for (let round = 0; round < 60; round++) assert.ok(box.push(appendEnvelope(100_000, round)));
   box.flush();
   assert.equal(written.length, 2);
@@ -47,8 +47,8 @@ test("messages have about a megabyte, and the outbox keeps the rest while the co
   );
 });
 
-test("a full outbox refuses envelopes, and an empty one takes an envelope of any size", () => {
-  const { box } = outbox(MIB);
+test("a full send queue refuses envelopes, and an empty one takes an envelope of any size", () => {
+  const { box } = sendQueue(MIB);
   assert.ok(box.push(appendEnvelope(3 * MIB, 0)));
   assert.equal(box.push(heartbeatEnvelope(1)), false);
   box.clear();
@@ -59,10 +59,10 @@ test("a full outbox refuses envelopes, and an empty one takes an envelope of any
   assert.equal(box.push(heartbeatEnvelope(4)), false);
 });
 
-test("sent envelopes are freed, also while the outbox never becomes empty", async () => {
+test("sent envelopes are freed, also while the send queue never becomes empty", async () => {
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("gc") as () => void;
-  const { box, written } = outbox();
+  const { box, written } = sendQueue();
   const sent: WeakRef<object>[] = [];
   for (let round = 0; round < 40; round++) {
     const envelope = appendEnvelope(100_000, round);
@@ -76,8 +76,8 @@ test("sent envelopes are freed, also while the outbox never becomes empty", asyn
   assert.deepEqual([sent[0]?.deref(), sent[39]?.deref() === undefined], [undefined, false]);
 });
 
-test("an outbox that is busy but not full takes a snapshot that is larger than its limit", () => {
-  const { box, written } = outbox(4 * MIB);
+test("a send queue that is busy but not full takes a snapshot that is larger than its limit", () => {
+  const { box, written } = sendQueue(4 * MIB);
   assert.ok(box.push(appendEnvelope(100, 0)));
   box.flush();
   assert.ok(box.push(snapshotEnvelope(5 * MIB)));

@@ -6,12 +6,12 @@ import type { AmqpQueue, Published } from "../../service/amqp-queue.js";
 import { copyFor, type RoutedMessage } from "../../service/publish.js";
 import type { ChannelPort } from "./channel-port.js";
 
-interface OutboxPort extends Pick<ChannelPort, "hold" | "isOpen"> {
+interface BatcherPort extends Pick<ChannelPort, "hold" | "isOpen"> {
   readonly connection: Pick<ChannelPort["connection"], "unconfirmed">;
   readonly routing: Pick<ChannelPort["routing"], "clock">;
 }
 
-export interface OutboxEvents {
+export interface BatcherEvents {
   /** All queues of a message have answered. `refusal` is the first of their refusals. */
   finished(tag: number, refusal: Refusal | undefined): void;
   /** Follows the `finished` calls that belong together. */
@@ -23,7 +23,7 @@ export interface Refusal {
   readonly error: QuireError;
 }
 
-interface Flight {
+interface PendingPublish {
   readonly tag: number;
   readonly memoryBytes: number;
   open: number;
@@ -31,14 +31,14 @@ interface Flight {
 }
 
 interface Copy extends Published {
-  readonly flight: Flight;
+  readonly pending: PendingPublish;
   readonly sequence: number;
 }
 
 /** Takes the messages of a channel to their queues, in one batch for each queue and turn. It keeps those that meet a full disk, and blocks the publisher. */
-export class Outbox {
-  readonly #port: OutboxPort;
-  readonly #events: OutboxEvents;
+export class PublishBatcher {
+  readonly #port: BatcherPort;
+  readonly #events: BatcherEvents;
   readonly #batches = new Map<AmqpQueue, Copy[]>();
   readonly #sending = new Set<Promise<void>>();
   /** The copies that wait for disk space, with the refusal that they get if they cannot wait any longer. */
@@ -46,18 +46,18 @@ export class Outbox {
   #retrying: Promise<void> | undefined;
   #sequence = 0;
 
-  constructor(port: OutboxPort, events: OutboxEvents) {
+  constructor(port: BatcherPort, events: BatcherEvents) {
     this.#port = port;
     this.#events = events;
   }
 
   /** The message must have a queue. */
   add(routed: RoutedMessage, tag: number): void {
-    const flight: Flight = { tag, memoryBytes: this.#port.connection.unconfirmed.add(routed), open: routed.queues.length, refusal: undefined };
+    const pending: PendingPublish = { tag, memoryBytes: this.#port.connection.unconfirmed.add(routed), open: routed.queues.length, refusal: undefined };
     const sequence = this.#sequence++;
     for (const queue of routed.queues) {
       const { message, delayMs } = copyFor(routed, queue);
-      const copy = { message, delayMs, flight, sequence };
+      const copy = { message, delayMs, pending, sequence };
       const batch = this.#parked.get(queue)?.copies ?? this.#batches.get(queue);
       if (batch === undefined) this.#batches.set(queue, [copy]);
       else batch.push(copy);
@@ -99,11 +99,11 @@ export class Outbox {
     this.#finish(queue, copy, error);
   }
 
-  #finish(queue: AmqpQueue, { flight }: Copy, error: QuireError | undefined): void {
-    if (error !== undefined) flight.refusal ??= { queue, error };
-    if (--flight.open > 0) return;
-    this.#port.connection.unconfirmed.remove(flight.memoryBytes);
-    this.#events.finished(flight.tag, flight.refusal);
+  #finish(queue: AmqpQueue, { pending }: Copy, error: QuireError | undefined): void {
+    if (error !== undefined) pending.refusal ??= { queue, error };
+    if (--pending.open > 0) return;
+    this.#port.connection.unconfirmed.remove(pending.memoryBytes);
+    this.#events.finished(pending.tag, pending.refusal);
   }
 
   #park(queue: AmqpQueue, copy: Copy, error: QuireError, call: SessionCall): void {

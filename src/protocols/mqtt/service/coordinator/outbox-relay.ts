@@ -12,36 +12,36 @@ import { mayPublishAs } from "../../../../server/security/name-access.js";
 import { MqttHeader } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import { jobOfExpiry } from "../../model/subscriber-options.js";
-import type { WaitingParcel } from "../../state/sessions/outbox.js";
-import type { Shipment, StepOf } from "../../state/sessions/steps.js";
+import type { OutboxEntry } from "../../state/sessions/publish-outbox.js";
+import type { OutboxBatch, StepOf } from "../../state/sessions/steps.js";
 import { newestPartitionAt } from "../feed/source-ranges.js";
 import { preparedHome } from "../message-checks.js";
 import { expected, retrying } from "../retrying.js";
 import type { Leadership } from "./leadership.js";
 
 const APPEND_MS_MAX = 3_000;
-/** The producer is replaced after this many shipments. */
+/** The producer is replaced after this many batches. */
 const EPOCHS_MAX = limits.sequenceMax >>> 1;
 /** Hosts check the sizes, so these follow only if a topic's limits were lowered since. Without logins, any client can also fence the producer. */
 const FINAL: ReadonlySet<Reason> = new Set(["RECORD_TOO_LARGE", "BATCH_TOO_LARGE", "INVALID_FIELD", "PRODUCER_FENCED"]);
 
-/** Appends the parcels of the outbox once. A shipment is committed before it leaves, so a successor repeats the identical batch. */
-export class Shipper {
+/** Appends the entries of the outbox once. A batch is committed before it leaves, so a successor repeats the identical batch. */
+export class OutboxRelay {
   readonly #leadership: Leadership;
   readonly #unsorted = new Fifo<number>();
-  /** The parcels behind the present shipment of each source. */
-  readonly #lanes = new Map<ReplicaSetId, Fifo<WaitingParcel>>();
+  /** The entries behind the present batch of each source. */
+  readonly #lanes = new Map<ReplicaSetId, Fifo<OutboxEntry>>();
   readonly #waiters = new Map<number, (() => void)[]>();
   #producer: { producerId: number; epoch: number };
   #isSorting = false;
 
   constructor(leadership: Leadership) {
     this.#leadership = leadership;
-    const { shipments, parcels, producer } = leadership.tables.outbox;
+    const { batches, entries, producer } = leadership.tables.outbox;
     this.#producer = { ...producer };
-    const underway = new Set([...shipments.values()].flatMap((shipment) => shipment.parcels));
-    for (const shipment of shipments.values()) this.#runLane(shipment.source, new Fifo(), shipment).catch(expected);
-    for (const serial of parcels.keys()) if (!underway.has(serial)) this.add(serial);
+    const underway = new Set([...batches.values()].flatMap((outboxBatch) => outboxBatch.parcels));
+    for (const outboxBatch of batches.values()) this.#runLane(outboxBatch.source, new Fifo(), outboxBatch).catch(expected);
+    for (const serial of entries.keys()) if (!underway.has(serial)) this.add(serial);
   }
 
   add(serial: number): void {
@@ -52,9 +52,9 @@ export class Shipper {
     routing.clock.soon(() => void retrying(routing, signal, () => this.#sort()).catch(expected));
   }
 
-  /** Calls `run` when these parcels have left the outbox, possibly at once. */
+  /** Calls `run` when these entries have left the outbox, possibly at once. */
   after(serials: Iterable<number>, run: () => void): void {
-    const waiting = [...serials].filter((serial) => this.#leadership.tables.outbox.parcels.has(serial));
+    const waiting = [...serials].filter((serial) => this.#leadership.tables.outbox.entries.has(serial));
     let left = waiting.length;
     if (left === 0) return run();
     const done = (): void => (--left === 0 ? run() : undefined);
@@ -65,33 +65,33 @@ export class Shipper {
     const { routing, tables, signal } = this.#leadership;
     const { mappings } = routing.mqtt;
     for (let serial = this.#unsorted.at(0); serial !== undefined && !signal.aborted; serial = this.#unsorted.at(0)) {
-      const parcel = tables.outbox.parcels.get(serial) as WaitingParcel;
-      const isDenied = (): boolean => !mayPublishAs(routing, parcel.caller as Author | undefined, parcel, mappings);
+      const pending = tables.outbox.entries.get(serial) as OutboxEntry;
+      const isDenied = (): boolean => !mayPublishAs(routing, pending.caller as Author | undefined, pending, mappings);
       // The host may have known newer rules.
       if (isDenied()) await mappings.catchUp();
-      const { id } = mappings.targetOf(parcel.name, Buffer.from(parcel.name)) ?? (await preparedHome(routing, parcel.name));
+      const { id } = mappings.targetOf(pending.name, Buffer.from(pending.name)) ?? (await preparedHome(routing, pending.name));
       this.#unsorted.shift();
       if (isDenied()) this.#finish({ kind: "shipped", parcels: [serial], failure: "denied" });
-      else this.#enqueue(id, parcel);
+      else this.#enqueue(id, pending);
     }
     this.#isSorting = false;
   }
 
-  #enqueue(source: ReplicaSetId, parcel: WaitingParcel): void {
+  #enqueue(source: ReplicaSetId, pending: OutboxEntry): void {
     const lane = this.#lanes.get(source) ?? new Fifo();
-    lane.push(parcel);
+    lane.push(pending);
     if (!this.#lanes.has(source)) this.#runLane(source, lane, undefined).catch(expected);
   }
 
-  async #runLane(source: ReplicaSetId, lane: Fifo<WaitingParcel>, underway: Shipment | undefined): Promise<void> {
+  async #runLane(source: ReplicaSetId, lane: Fifo<OutboxEntry>, underway: OutboxBatch | undefined): Promise<void> {
     const { routing, writer, signal } = this.#leadership;
     this.#lanes.set(source, lane);
     if (underway !== undefined) await this.#deliver(underway);
     while (lane.size > 0) {
       await retrying(routing, signal, () => this.#ensureProducer());
-      const shipment = { source, parcels: this.#takeBatch(source, lane), producerId: this.#producer.producerId, epoch: ++this.#producer.epoch };
-      await writer.commit({ kind: "ship", ...shipment });
-      await this.#deliver(shipment);
+      const outboxBatch = { source, parcels: this.#takeBatch(source, lane), producerId: this.#producer.producerId, epoch: ++this.#producer.epoch };
+      await writer.commit({ kind: "ship", ...outboxBatch });
+      await this.#deliver(outboxBatch);
     }
     this.#lanes.delete(source);
   }
@@ -102,35 +102,35 @@ export class Shipper {
     this.#producer = { producerId, epoch: 0 };
   }
 
-  #takeBatch(source: ReplicaSetId, lane: Fifo<WaitingParcel>): number[] {
+  #takeBatch(source: ReplicaSetId, lane: Fifo<OutboxEntry>): number[] {
     const { view, writer } = this.#leadership.routing;
     const { batchBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, view.partitionOf(source)?.topic.name ?? "");
-    const parcels: number[] = [];
+    const entries: number[] = [];
     // The third that base64 adds leaves room for the timestamps.
     let room = Math.min(mqttLimits.batchBytes, batchBytesMax);
-    for (let next = lane.at(0); next !== undefined && (parcels.length === 0 || next.record.length <= room); next = lane.at(0)) {
-      parcels.push(next.serial);
+    for (let next = lane.at(0); next !== undefined && (entries.length === 0 || next.record.length <= room); next = lane.at(0)) {
+      entries.push(next.serial);
       room -= next.record.length;
       lane.shift();
     }
-    return parcels;
+    return entries;
   }
 
-  async #deliver(shipment: Shipment): Promise<void> {
+  async #deliver(outboxBatch: OutboxBatch): Promise<void> {
     const { routing, signal } = this.#leadership;
     const isFinal = ({ reason }: QuireError): boolean => FINAL.has(reason);
-    const isAppended = await retrying(routing, signal, () => this.#append(shipment), isFinal).catch((thrown: unknown) => {
+    const isAppended = await retrying(routing, signal, () => this.#append(outboxBatch), isFinal).catch((thrown: unknown) => {
       if (expected(thrown).reason === "PRODUCER_FENCED") this.#producer.epoch = EPOCHS_MAX;
       return false;
     });
-    this.#finish({ kind: "shipped", source: shipment.source, parcels: shipment.parcels, ...(!isAppended && { failure: "refused" }) });
+    this.#finish({ kind: "shipped", source: outboxBatch.source, parcels: outboxBatch.parcels, ...(!isAppended && { failure: "refused" }) });
   }
 
   /** Returns false if the source is deleted. */
-  async #append({ source, parcels, producerId, epoch }: Shipment): Promise<boolean> {
+  async #append({ source, parcels: entries, producerId, epoch }: OutboxBatch): Promise<boolean> {
     const { routing, tables, signal } = this.#leadership;
-    const records = parcels.map((serial): PlainRecord => {
-      const { record, timestampMs } = tables.outbox.parcels.get(serial) as WaitingParcel;
+    const records = entries.map((serial): PlainRecord => {
+      const { record, timestampMs } = tables.outbox.entries.get(serial) as OutboxEntry;
       const { key, value, headers } = routing.mqttBroker.records.decode(Buffer.from(record, "base64"));
       const expiry = routing.mqttBroker.strictMessages ? headers.find((header) => header.key === MqttHeader.expiry) : undefined;
       return { key: key as Buffer, value: value as Buffer, headers, timestampMs, job: jobOfExpiry(expiry && Number(expiry.value.toString())) };
