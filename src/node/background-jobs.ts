@@ -17,7 +17,6 @@ import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.
 import { ProducerNameExpiry } from "../core/cluster/producer-name-expiry.js";
 import { reportProducerUse } from "../core/links/report-producer-use.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
-import { FormerExpiry } from "../protocols/mqtt/service/mappings/former-expiry.js";
 import type { Routing } from "../server/routing/routing.js";
 import { transferLeader } from "../server/routing/topics.js";
 import { hasShortLog } from "../server/statistics/has-short-log.js";
@@ -30,6 +29,7 @@ import type { ControlPlane } from "./create-control-plane.js";
 import type { BrokerStatistics } from "./create-statistics.js";
 import { registerElsewhere } from "./other-brokers.js";
 import { recordCodec } from "./record-codec.js";
+import type { RunningProtocols } from "./running-protocols.js";
 
 const TRANSFER_MS_MAX = 10_000;
 
@@ -40,6 +40,7 @@ interface BackgroundJobsParts {
   readonly dataPlane: LocalDataPlane;
   readonly controlPlane: ControlPlane;
   readonly routing: Routing;
+  readonly protocols: RunningProtocols;
   readonly statistics: BrokerStatistics;
   readonly hasRoomAt: (broker: NodeId) => boolean;
 }
@@ -50,6 +51,7 @@ export class BackgroundJobs {
 
   constructor(context: BrokerContext, parts: BackgroundJobsParts) {
     this.#jobs = [createRegistration(context, parts), createLeaderBalancer(context, parts), ...createExpiryJobs(context, parts), parts.statistics.resources];
+    this.#jobs.push(...parts.protocols.all.flatMap((protocol) => protocol.startJob?.() ?? []));
     this.#jobs.push(parts.controlPlane.startMoveJob(parts.statistics.cluster));
     this.#jobs.push(...createBrokerStateJobs(context, parts), createFounderCalls(context, parts));
     const balancer = createAutoBalancer(context, parts.view, parts.controlPlane.controller, parts.statistics.cluster);
@@ -170,7 +172,6 @@ function createExpiryJobs(context: BrokerContext, parts: BackgroundJobsParts): r
       logger,
       expireMs: config.groups.expireMs,
     }),
-    new FormerExpiry(parts.routing),
     new ProducerNameExpiry({
       sections: () => metadata.state.sections,
       uses: controlPlane.producerUses,

@@ -13,9 +13,6 @@ import { OwnLeaderships } from "../core/cluster/own-leaderships.js";
 import { LinkCalls } from "../core/links/link-calls.js";
 import { PeerStreams } from "../core/links/peer-streams.js";
 import type { LogSettings } from "../core/storage/log.js";
-import { addAmqpMetrics } from "../protocols/amqp/service/amqp-metrics.js";
-import { addMqttMetrics } from "../protocols/mqtt/service/mqtt-metrics.js";
-import { addHalfMessageMetrics } from "../protocols/rocketmq/service/half-message-metrics.js";
 import type { Outcome } from "../server/routing/peer-outcome.js";
 import { queueCluster } from "../server/routing/queues/queue-cluster.js";
 import type { Routing } from "../server/routing/routing.js";
@@ -42,6 +39,7 @@ import { addMoveGauges } from "./move-gauges.js";
 import { addPartitionGauges } from "./partition-gauges.js";
 import { raiseDataFormat } from "./raise-data-format.js";
 import { recordCodec } from "./record-codec.js";
+import { type RunningProtocols, startProtocols } from "./running-protocols.js";
 import { addStatisticsGauges } from "./statistics-gauges.js";
 import { explainUnusable } from "./unusable-folder.js";
 
@@ -79,15 +77,13 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const relayStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
   const routing = createRequestRouting(context, { view, replicas, tiers, controlPlane, dataPlane, coordinator, peerStreams, relayStreams });
   observer?.routed?.(routing);
-  const statistics = createStatistics(context, { view, replicas, dataPlane, routing, tiers, clientServer: () => clientServer });
+  const statistics = createStatistics(context, { view, replicas, dataPlane, routing, tiers, protocols: () => protocols.all, clientServer: () => clientServer });
+  const protocols: RunningProtocols = startProtocols(context, { routing, replicas, statistics });
   const guards = createClientGuards(context, routing);
   const clientServer: PublicServer = createClientServer(context, { routing, tunnelStreams, controlPlane, statistics, ...guards });
   addPartitionGauges(metrics, { view, replicas });
   addMoveGauges(metrics, view, controlPlane.controller);
   addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });
-  addAmqpMetrics(metrics, routing, () => statistics.own.latest()?.queues ?? []);
-  addMqttMetrics(metrics, routing);
-  addHalfMessageMetrics(metrics, dataPlane.halfMessages);
   addBrokerGauges(context, { view, replicas, network, dataPlane, clientServer });
   return {
     metadata,
@@ -103,6 +99,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
     relayStreams,
     routing,
     statistics,
+    protocols,
     guards,
     clientServer,
     hasRoomAt,
@@ -174,8 +171,7 @@ export class BrokerNode {
       () => handOverAll(this.#context, { view, replicas }),
       () => dataPlane.close(),
       async () => void (await Promise.all([clientServer.stop(STREAM_GRACE_MS), this.#listeners.stop(STREAM_GRACE_MS)])),
-      () => this.parts.routing.amqp.temporary.close(),
-      () => this.parts.routing.mqtt.close(),
+      ...this.parts.protocols.all.map((protocol) => () => protocol.stop?.()),
       () => this.parts.routing.writer.close(),
       () => peerStreams.close(),
       () => tunnelStreams.close(),

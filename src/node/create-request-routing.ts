@@ -11,7 +11,6 @@ import { ForwardedCalls } from "../core/links/forwarded-calls.js";
 import { dialledPipe } from "../core/links/peer-pipes.js";
 import type { PeerStreams } from "../core/links/peer-streams.js";
 import type { ReplicaManager } from "../core/replica/replica-ports.js";
-import { askProducers } from "../protocols/rocketmq/service/ask-producers.js";
 import { createRouting, type Routing } from "../server/routing/routing.js";
 import { RuleWaivers } from "../server/security/rule-waivers.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -37,7 +36,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
   const { view, controlPlane, dataPlane, coordinator } = parts;
   const { clock, random } = ports;
   const calls = new ForwardedCalls(peerClient, view, metrics);
-  const routing = createRouting(
+  return createRouting(
     {
       view,
       admin: controlPlane.controller,
@@ -86,6 +85,4 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
       },
     },
   );
-  dataPlane.halfMessages.ask = (at, messages) => askProducers(routing, at, messages);
-  return routing;
 }

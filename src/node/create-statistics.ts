@@ -1,5 +1,4 @@
 import type { PublicServer } from "../api/server.js";
-import { countdown, ownCall } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
 import type { NodeId } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
@@ -10,8 +9,7 @@ import type { LocalView } from "../core/cluster/local-view.js";
 import type { OwnStatistics } from "../core/links/peer-handlers.js";
 import { peerService } from "../core/links/peer-service.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
-import { askEach, type CommittedAt } from "../protocols/kafka/service/group-requests.js";
-import { KafkaGroupLags, type KafkaGroupLagsOptions } from "../protocols/kafka/service/kafka-group-lags.js";
+import type { RunningProtocol } from "../protocols/protocol.js";
 import { exposureOf } from "../server/config/exposure.js";
 import type { Routing } from "../server/routing/routing.js";
 import type { BrokerReport } from "../server/statistics/broker-report.js";
@@ -34,7 +32,8 @@ interface StatisticsParts {
   readonly dataPlane: LocalDataPlane;
   readonly routing: Routing;
   readonly tiers: LocalTiers | undefined;
-  /** A function, because the server for clients depends on the statistics and is created after them. */
+  /** Functions, because these parts depend on the statistics and are created after them. */
+  readonly protocols: () => readonly RunningProtocol[];
   readonly clientServer: () => PublicServer;
 }
 
@@ -52,10 +51,11 @@ export interface BrokerStatistics {
 
 /** The time limit for the report of another broker. A healthy broker answers in a few milliseconds. */
 const REPORT_MS_MAX = 1_000;
-/** The time limit for the answers of the leaders about the lag of Kafka's groups. */
-const LAGS_MS_MAX = 2_000;
 
-export function createStatistics(context: BrokerContext, { view, replicas, dataPlane, routing, tiers, clientServer }: StatisticsParts): BrokerStatistics {
+export function createStatistics(
+  context: BrokerContext,
+  { view, replicas, dataPlane, routing, tiers, protocols, clientServer }: StatisticsParts,
+): BrokerStatistics {
   const { config, disk, ports, peerClient, httpAddress, durations } = context;
   const { clock, processUsage } = ports;
   const all = (): ReturnType<LocalReplicaManager["all"]> => replicas.all();
@@ -66,13 +66,11 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
     replicas,
     rates: new TrafficRates({ counters: dataPlane.traffic, view, clock }),
     lags: new GroupLags({ replicas: all, view, groups: view, leaderships: dataPlane.leaderships, clock }),
-    kafkaLags: new KafkaGroupLags({ groups: dataPlane.kafkaGroups, view, lagsAt: (offsets) => lagsAt(routing, offsets), clock }),
     queues: new QueueMeter({ queues: () => dataPlane.queues.all, count: reportOf, clock }),
     heldSchedules: () => dataPlane.queues.heldSchedules,
     suspendedRoutes: () => routing.authorRights.suspended,
-    mqtt: () => routing.mqtt.operator.local.report(),
     holdUps: () => dataPlane.transactions.holdUps(),
-    halfMessages: () => dataPlane.halfMessages.report(),
+    protocolReports: () => protocols().flatMap((protocol) => protocol.report?.() ?? []),
     store: tiers && measureStore(context, tiers),
     incomplete: new IncompleteReplicas(view, clock),
     followerDelays: durations.followerDelays,
@@ -94,6 +92,7 @@ export function createStatistics(context: BrokerContext, { view, replicas, dataP
     view,
     groups: view,
     queues: () => dataPlane.queues.view.groups(),
+    protocolProblems: () => protocols().flatMap(({ problems }) => problems ?? []),
     ask: async (broker) =>
       broker === view.self ? inTime(own.report(), clock) : peerClient.call(addressOf(broker), peerService.ReportStatistics, {}, to(broker)),
     askPartitions: async (broker, query) =>
@@ -128,11 +127,6 @@ function measureStore({ config, metrics }: BrokerContext, tiers: LocalTiers): Me
     counts: () => ({ requests: 0, failedRequests: 0, ...services.store.counts, cacheHits: reader.counts.hits, cacheMisses: reader.counts.misses }),
     uploadAfterMs: config.tiering.uploadAfterMs,
   };
-}
-
-function lagsAt(routing: Routing, offsets: readonly CommittedAt[]): ReturnType<KafkaGroupLagsOptions["lagsAt"]> {
-  const requests = offsets.map(({ topic, partition, offset }) => ({ kind: "lag", topic, partition, offset }) as const);
-  return askEach<"lag">(routing, requests, ownCall(countdown(routing.clock, LAGS_MS_MAX)));
 }
 
 /** Limits the time for this broker's own report like that of the others, because a disk that hangs would otherwise delay the statistics of the cluster forever. */

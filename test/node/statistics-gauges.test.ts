@@ -3,22 +3,24 @@ import { test } from "node:test";
 import { systemClock } from "../../src/base/system-ports.js";
 import { TrafficCounters } from "../../src/core/broker/partition/partition-traffic.js";
 import { addStatisticsGauges } from "../../src/node/statistics-gauges.js";
+import type { MeasuredKafkaLags } from "../../src/protocols/kafka/service/kafka-group-lags.js";
+import { addKafkaLagGauges } from "../../src/protocols/kafka/service/kafka-lag-gauges.js";
 import { BrokerMetrics } from "../../src/server/observe/broker-metrics.js";
 import type { GroupReport } from "../../src/server/statistics/broker-report.js";
-import type { MadeReport } from "../../src/server/statistics/broker-reporter.js";
 import type { PartitionLag } from "../../src/server/statistics/group-lags.js";
 import { FakeView } from "../support/fake-view.js";
 
-type Measured = Partial<Pick<MadeReport, "kafkaLags">> & { readonly groups: readonly GroupReport[]; readonly partitions: readonly PartitionLag[] };
+type Measured = { readonly kafkaLags?: MeasuredKafkaLags; readonly groups: readonly GroupReport[]; readonly partitions: readonly PartitionLag[] };
 
 /** Returns the series of the lag that a broker exports, as `group topic partition: value`, and the number of omitted ones. */
 async function exported({ kafkaLags, ...lags }: Measured, metric = "quire_group_lag_records") {
   const metrics = new BrokerMetrics({ clock: systemClock });
   const view = new FakeView(1);
-  const latest = () => ({ report: undefined, lags, kafkaLags });
+  const latest = () => ({ report: undefined, lags });
   // Only the last measurement is read.
   const statistics = { own: { latest }, cluster: { latest: () => undefined } } as unknown as Parameters<typeof addStatisticsGauges>[1]["statistics"];
   addStatisticsGauges(metrics, { view, traffic: new TrafficCounters(), statistics, clock: systemClock });
+  addKafkaLagGauges(metrics, () => kafkaLags, systemClock);
   const families = await metrics.collect();
   const { labelValues = [], numbers = [] } = families.find(({ name }) => name === metric) ?? {};
   const omitted = families.find(({ name }) => name === "quire_series_omitted");

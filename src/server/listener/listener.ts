@@ -1,8 +1,10 @@
 /** What a protocol gets from the broker, and what it gives to it. */
 import type { QuireError } from "../../base/errors.js";
 import type { Logger, Metrics } from "../../base/ports.js";
+import type { CreateServer } from "../../wire/transport.js";
 import type { Routing } from "../routing/routing.js";
 import type { LoginMessages } from "../security/logins/login-policy.js";
+import type { ClientGuards } from "./client-guards.js";
 import type { ClientSession, ClientSessionOptions } from "./client-session.js";
 import type { CloseReason } from "./connection-refusal.js";
 import type { FleetSettings, ListenerLimits } from "./listener-limits.js";
@@ -33,7 +35,6 @@ export interface ListenerPort {
 
 export type OpenSession = (options: ClientSessionOptions) => ClientSession;
 
-/** Each protocol also gets its own settings. */
 export interface ListenerParts {
   readonly port: ListenerPort;
   readonly routing: Routing;
@@ -42,6 +43,18 @@ export interface ListenerParts {
   readonly sockets: Sockets;
   /** For a protocol whose connections `sockets` does not accept. It must close its sessions itself. */
   readonly openSession: OpenSession;
+}
+
+/** What a listener over gRPC needs in place of `sockets`. */
+export interface GrpcListenerParts {
+  readonly guards: ClientGuards;
+  grpcServerOf(protocol: string): CreateServer;
+}
+
+export interface ManagementParts extends Pick<ListenerParts, "sockets"> {
+  readonly guards: ClientGuards;
+  /** The listeners of this broker that are on. */
+  readonly ports: readonly Pick<ListenerPort, "name" | "listen">[];
 }
 
 /** Owns the connection limits and the request memory of all protocols on sockets. */

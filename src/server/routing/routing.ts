@@ -9,12 +9,12 @@ import type { AccessAdmin } from "../../core/cluster/access-info.js";
 import type { GroupsAdmin, GroupsView } from "../../core/cluster/group-info.js";
 import type { QueuesAdmin } from "../../core/cluster/queue-info.js";
 import type { ClusterAdmin, ClusterView } from "../../core/cluster/view.js";
-import { type AmqpRouting, createAmqpRouting } from "../../protocols/amqp/service/amqp-routing.js";
+import { type AmqpParts, createAmqpParts } from "../../protocols/amqp/service/amqp-parts.js";
 import type { RelayOptions } from "../../protocols/amqp/service/temporary/temporary-parts.js";
 import type { ConfirmNeeds } from "../../protocols/amqp/service/topology-port.js";
 import type { AmqpAdmin } from "../../protocols/amqp/state/amqp-info.js";
 import type { MqttBroker } from "../../protocols/mqtt/service/mqtt-broker.js";
-import { MqttRouting } from "../../protocols/mqtt/service/mqtt-routing.js";
+import { MqttParts } from "../../protocols/mqtt/service/mqtt-parts.js";
 import { LiveProducers } from "../../protocols/rocketmq/service/live-producers.js";
 import type { Audit } from "../security/audit.js";
 import { AuthorRights } from "../security/author-rights.js";
@@ -67,8 +67,8 @@ export interface LocalBroker {
 export interface Routing extends LocalBroker {
   readonly brokerMetrics: Metrics;
   readonly authorRights: AuthorRights;
-  readonly amqp: AmqpRouting;
-  readonly mqtt: MqttRouting;
+  readonly amqp: AmqpParts;
+  readonly mqtt: MqttParts;
   readonly mqttBroker: MqttBroker;
   readonly forwarder: Forwarder;
   readonly liveProducers: LiveProducers;
@@ -116,7 +116,7 @@ export function createRouting(
       return amqp;
     },
     get mqtt() {
-      return mqtt as MqttRouting;
+      return mqtt as MqttParts;
     },
     mqttBroker: broker.mqttBroker as MqttBroker,
     operationsAdmin: broker.operationsAdmin,
@@ -146,7 +146,7 @@ export function createRouting(
     writer: new Writer({ ...writes, view, clock, dataPlane, takeProducerId: () => producerIds.take(WRITER_OWNER) }),
   };
   const producerIds = new ProducerIds(routing);
-  const amqp = createAmqpRouting(routing, producerIds);
-  const mqtt = broker.mqttBroker && new MqttRouting(routing, producerIds);
+  const amqp = createAmqpParts(routing, producerIds);
+  const mqtt = broker.mqttBroker && new MqttParts(routing, producerIds);
   return routing;
 }

@@ -6,8 +6,6 @@
 import type { TierSizes } from "../../base/topics/tier-sums.js";
 import type { HeldSchedule } from "../../core/broker/queues/queues-port.js";
 import type { HoldUp } from "../../core/broker/transactions/participant/hold-ups.js";
-import type { MqttReport } from "../../protocols/mqtt/model/losses.js";
-import type { HalfMessageCount } from "../../protocols/rocketmq/service/half-message-counts.js";
 import type { StoreReport } from "./tier-meter.js";
 import type { Traffic } from "./traffic.js";
 
@@ -43,6 +41,7 @@ export interface CertificateReport {
   readonly expiresMs: number;
 }
 
+/** Protocols add fields of their own: see `RunningProtocol.report`. */
 export interface BrokerReport extends ResourceReport, SecurityReport {
   readonly httpAddress: string;
   readonly release: string;
@@ -65,10 +64,6 @@ export interface BrokerReport extends ResourceReport, SecurityReport {
   /** One sentence for each route whose authors lack a permission. */
   readonly suspendedRoutes?: readonly string[];
   readonly holdUps?: readonly HoldUp[];
-  /** Null from a release without MQTT. */
-  readonly mqtt?: MqttReport | null;
-  /** The half messages in the partitions that the broker leads, by topic. */
-  readonly halfMessages?: readonly HalfMessageCount[];
   /** Null if the broker has no object store. */
   readonly store?: StoreReport | null;
   /** All other brokers, as the replication to them shows. */

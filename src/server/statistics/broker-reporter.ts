@@ -9,9 +9,6 @@ import { earliestOffset } from "../../core/broker/readable-range.js";
 import type { HoldUp } from "../../core/broker/transactions/participant/hold-ups.js";
 import type { ClusterView } from "../../core/cluster/view.js";
 import type { ReplicaManager } from "../../core/replica/replica-ports.js";
-import { type KafkaGroupLags, type MeasuredKafkaLags, NO_KAFKA_LAGS } from "../../protocols/kafka/service/kafka-group-lags.js";
-import type { MqttReport } from "../../protocols/mqtt/model/losses.js";
-import { countsByTopic, type HalfMessageCount } from "../../protocols/rocketmq/service/half-message-counts.js";
 import type { BrokerReport, FollowerReport, PartitionReport, PartitionsQuery, SecurityReport, TopicReport } from "./broker-report.js";
 import type { FollowerDelays } from "./follower-delays.js";
 import type { GroupLags, MeasuredLags } from "./group-lags.js";
@@ -27,13 +24,12 @@ export interface BrokerReporterOptions {
   readonly replicas: Pick<ReplicaManager, "all" | "get">;
   readonly rates: TrafficRates;
   readonly lags: GroupLags;
-  readonly kafkaLags?: KafkaGroupLags;
   readonly queues: QueueMeter;
   readonly heldSchedules?: () => readonly HeldSchedule[];
   readonly suspendedRoutes?: () => readonly string[];
   readonly holdUps?: () => readonly HoldUp[];
-  readonly mqtt?: () => MqttReport;
-  readonly halfMessages?: () => readonly HalfMessageCount[];
+  /** Returns the fields that protocols add to the report. */
+  readonly protocolReports?: () => readonly (object | Promise<object>)[];
   readonly store?: MeasuredStore | undefined;
   readonly incomplete: IncompleteReplicas;
   readonly followerDelays: FollowerDelays;
@@ -61,7 +57,6 @@ const HELD_SCHEDULES_MAX = 1_000;
 export interface MadeReport {
   readonly report: BrokerReport;
   readonly lags: MeasuredLags;
-  readonly kafkaLags?: MeasuredKafkaLags;
   readonly queues: readonly MeasuredQueue[];
 }
 
@@ -149,10 +144,10 @@ export class BrokerReporter {
     followerDelays.update();
     const tiers = new TierMeter(this.#options.store);
     const { topics, followers, count } = await runSliced(clock, this.#replicas(tiers));
-    const [measured, queues, kafkaLags = NO_KAFKA_LAGS] = await Promise.all([
+    const [measured, queues, ...ofProtocols] = await Promise.all([
       lags.measure(),
       this.#options.queues.measure(),
-      this.#options.kafkaLags?.measure(),
+      ...(this.#options.protocolReports?.() ?? []),
     ]);
     const sum = (key: "leaders" | "logBytes"): number => topics.reduce((total, topic) => total + topic[key], 0);
     const report: BrokerReport = {
@@ -169,17 +164,14 @@ export class BrokerReporter {
       // The coordinators count in the sums above, but metrics and advice must not name their topic, which no command accepts.
       topics: topics.filter(({ topic }) => !isInternalTopic(topic)),
       groups: measured.reported,
-      kafkaGroups: kafkaLags.groups,
       queues: queues.map((queue) => queue.report),
       heldSchedules: this.#options.heldSchedules?.().slice(0, HELD_SCHEDULES_MAX) ?? [],
       suspendedRoutes: this.#options.suspendedRoutes?.() ?? [],
       holdUps: this.#options.holdUps?.() ?? [],
-      mqtt: this.#options.mqtt?.() ?? null,
-      halfMessages: countsByTopic(this.#options.halfMessages?.() ?? []),
       store: tiers.report(),
       followers,
     };
-    this.#latest = { report, lags: measured, kafkaLags, queues };
+    this.#latest = { report: Object.assign(report, ...ofProtocols), lags: measured, queues };
     return this.#latest;
   }
 

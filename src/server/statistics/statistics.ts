@@ -3,6 +3,7 @@ import type { PartitionReport, PartitionsQuery } from "./broker-report.js";
 import { Collector, type CollectorOptions } from "./collector.js";
 import { History } from "./history/history.js";
 import { PartitionReports, type PartitionReportsOptions } from "./partition-reports.js";
+import type { FindProblems } from "./problems/findings.js";
 import type { Problem } from "./problems/problem.js";
 import { ProblemWatch } from "./problems/problem-watch.js";
 import type { Snapshot } from "./snapshot.js";
@@ -18,6 +19,7 @@ export interface ClusterStatistics {
 
 export interface StatisticsOptions extends CollectorOptions {
   readonly askPartitions: PartitionReportsOptions["ask"];
+  readonly protocolProblems?: () => readonly FindProblems[];
   readonly clock: Clock;
 }
 
@@ -28,9 +30,11 @@ export class Statistics {
   readonly #collector: Collector;
   readonly #partitions: PartitionReports;
   readonly #problems = new ProblemWatch();
+  readonly #protocolProblems: StatisticsOptions["protocolProblems"];
   #last: ClusterStatistics | undefined;
 
   constructor(options: StatisticsOptions) {
+    this.#protocolProblems = options.protocolProblems;
     this.#collector = new Collector(options);
     this.#partitions = new PartitionReports({ ...options, ask: options.askPartitions });
   }
@@ -38,7 +42,8 @@ export class Statistics {
   /** Returns the present state of the cluster, which is at most about a second old. */
   async cluster(): Promise<ClusterStatistics> {
     const snapshot = await this.#collector.snapshot();
-    if (this.#last?.snapshot !== snapshot) this.#last = { snapshot, sorted: new SortedStates(snapshot), problems: this.#problems.problemsIn(snapshot) };
+    if (this.#last?.snapshot !== snapshot)
+      this.#last = { snapshot, sorted: new SortedStates(snapshot), problems: this.#problems.problemsIn(snapshot, this.#protocolProblems?.()) };
     return this.#last;
   }
 

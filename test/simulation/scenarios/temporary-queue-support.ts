@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { tableOfJson } from "../../../src/protocols/amqp/model/table-json.js";
 import type { AmqpQueueSpec } from "../../../src/protocols/amqp/model/topology.js";
+import type { AmqpParts } from "../../../src/protocols/amqp/service/amqp-parts.js";
 import type { AmqpQueue } from "../../../src/protocols/amqp/service/amqp-queue.js";
-import type { AmqpRouting } from "../../../src/protocols/amqp/service/amqp-routing.js";
 import type { TopologyCall } from "../../../src/protocols/amqp/service/topology-port.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import type { Scenario } from "./scenario.js";
@@ -15,7 +15,7 @@ let connections = 0;
 /** A client connection to one broker, below the protocol. Its messages are numbers. */
 export class ScenarioConnection {
   readonly broker: SimBroker;
-  readonly amqp: AmqpRouting;
+  readonly amqp: AmqpParts;
   readonly by: TopologyCall;
   readonly close: () => Promise<void>;
   isEvicted = false;

@@ -1,9 +1,9 @@
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import type { Metrics } from "../../../base/ports.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import type { QueueGroupReport } from "../../../server/statistics/broker-report.js";
 import type { MeasuredQueue } from "../../../server/statistics/queue-meter.js";
 import { isBuiltIn } from "../model/descriptions.js";
+import type { AmqpRouting } from "./amqp-routing.js";
 
 const STATES: Readonly<Record<string, (report: QueueGroupReport) => number>> = {
   ready: ({ waiting, retrying }) => waiting + retrying,
@@ -12,7 +12,7 @@ const STATES: Readonly<Record<string, (report: QueueGroupReport) => number>> = {
 };
 
 /** Registers the metrics of AMQP's objects. If a metric has too many series, the first ones are kept, so the fullest queues come first. */
-export function addAmqpMetrics(metrics: Metrics, { view, amqp }: Routing, measured: () => readonly MeasuredQueue[]): void {
+export function addAmqpMetrics(metrics: Metrics, { view, amqp }: AmqpRouting, measured: () => readonly MeasuredQueue[]): void {
   metrics.gauge("quire_amqp_objects", (each) => {
     if (view.amqp.version === 0 && amqp.temporary.list("/").length === 0) return;
     const vhosts = view.amqp.vhosts();

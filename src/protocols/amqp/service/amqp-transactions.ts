@@ -8,7 +8,6 @@ import { retryDelayMs } from "../../../base/retry.js";
 import { delay } from "../../../base/waiting.js";
 import { distributeRecords, type PartitionAppend, type PlainRecord } from "../../../server/routing/append.js";
 import { encodeBatches, sizeLimitsFor } from "../../../server/routing/encode-batch.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import type { Progress } from "../../../server/routing/transactions/add-progress.js";
 import type { IdSource } from "../../../server/routing/transactions/transaction-steps.js";
 import { WholeTransactions } from "../../../server/routing/transactions/whole-transactions.js";
@@ -16,6 +15,7 @@ import type { SessionCall } from "../../../server/security/session-call.js";
 import { amqpLimits } from "../model/amqp-limits.js";
 import { amqpQueueNotFound, preconditionFailed } from "../model/amqp-refusals.js";
 import type { AmqpQueue, Published } from "./amqp-queue.js";
+import type { AmqpRouting } from "./amqp-routing.js";
 import { topicCall } from "./own-call.js";
 import { toReach } from "./rights/route-needs.js";
 import { recordsFor } from "./topic-publish.js";
@@ -26,11 +26,11 @@ export type Copies = ReadonlyMap<AmqpQueue, readonly Published[]>;
 const RETRY_DELAYS = { retryDelayMsMin: 20, retryDelayMsMax: 250 };
 
 export class AmqpTransactions {
-  readonly #routing: Routing;
+  readonly #routing: AmqpRouting;
   readonly #whole: WholeTransactions;
   #bytes = 0;
 
-  constructor(routing: Routing, ids: IdSource) {
+  constructor(routing: AmqpRouting, ids: IdSource) {
     this.#routing = routing;
     this.#whole = new WholeTransactions(routing, ids);
   }

@@ -1,12 +1,12 @@
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { assert } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import { writeBacklog } from "../../../server/routing/streams/write.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
 import { amqpQueueNotFound, describeObject } from "../model/amqp-refusals.js";
 import type { AmqpQueueSpec, QueueRules, StoredQueueInfo } from "../model/topology.js";
 import type { AmqpQueue, Getter, Published, QueueConsumer, QueueCounts, Refusals, Subscription } from "./amqp-queue.js";
+import type { AmqpRouting } from "./amqp-routing.js";
 import { topicCall } from "./own-call.js";
 import { offsetRanges, startsOf } from "./stream-starts.js";
 import { StreamSubscription } from "./stream-subscription.js";
@@ -16,13 +16,13 @@ import { publishToTopic, topicRefusal } from "./topic-publish.js";
 export class StreamQueue implements AmqpQueue {
   readonly kind = "stream";
   readonly ownerConnection = undefined;
-  readonly #routing: Routing;
+  readonly #routing: AmqpRouting;
   readonly #current: () => StoredQueueInfo | undefined;
   /** Describes the stream after its deletion. */
   readonly #first: StoredQueueInfo;
 
   /** @param current returns undefined after the deletion */
-  constructor(routing: Routing, current: () => StoredQueueInfo | undefined) {
+  constructor(routing: AmqpRouting, current: () => StoredQueueInfo | undefined) {
     const first = current();
     assert(first !== undefined, "a stream exists when its object is created");
     this.#routing = routing;

@@ -5,12 +5,12 @@ import { QuireError } from "../../../base/errors.js";
 import { topicNotFound } from "../../../base/refusals.js";
 import type { Position } from "../../../core/broker/data-plane-port.js";
 import { listOffsets } from "../../../server/routing/list-offsets.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import { amqpLimits } from "../model/amqp-limits.js";
 import { describeObject, preconditionFailed } from "../model/amqp-refusals.js";
 import { type FieldTable, fieldOf, integerOf } from "../model/field-table.js";
 import { intervalMsOf } from "../model/interval.js";
 import type { StoredQueueInfo } from "../model/topology.js";
+import type { AmqpRouting } from "./amqp-routing.js";
 
 export interface StreamStart {
   /** An offset that the partition has, or its end. */
@@ -20,7 +20,7 @@ export interface StreamStart {
 }
 
 /** Returns the start in each partition. @throws QuireError PRECONDITION_FAILED, TOPIC_NOT_FOUND */
-export async function startsOf(routing: Routing, stream: StoredQueueInfo, consumerArguments: FieldTable, call: CallContext): Promise<StreamStart[]> {
+export async function startsOf(routing: AmqpRouting, stream: StoredQueueInfo, consumerArguments: FieldTable, call: CallContext): Promise<StreamStart[]> {
   const field = fieldOf(consumerArguments, "x-stream-offset");
   const text = field === undefined ? "next" : field.type === "S" ? field.value.toString() : "";
   const given = integerOf(field);
@@ -42,13 +42,13 @@ export async function startsOf(routing: Routing, stream: StoredQueueInfo, consum
   });
 }
 
-export async function offsetRanges(routing: Routing, topic: string, call: CallContext): Promise<{ readonly earliest: number; readonly latest: number }[]> {
+export async function offsetRanges(routing: AmqpRouting, topic: string, call: CallContext): Promise<{ readonly earliest: number; readonly latest: number }[]> {
   const [starts, ends] = await Promise.all([offsetsAt(routing, topic, { kind: "earliest" }, call), offsetsAt(routing, topic, { kind: "latest" }, call)]);
   return starts.map((earliest, partition) => ({ earliest, latest: Math.max(earliest, ends[partition] ?? 0) }));
 }
 
 /** Returns one offset for each partition. */
-export async function offsetsAt(routing: Routing, topic: string, position: Position, call: CallContext): Promise<number[]> {
+export async function offsetsAt(routing: AmqpRouting, topic: string, position: Position, call: CallContext): Promise<number[]> {
   const queries = routing.view.topic(topic)?.assignments.map(({ partition }) => ({ topic, partition, position }));
   if (queries === undefined) throw topicNotFound(topic);
   const remainingMs = countdown(routing.clock, Math.min(call.remainingMs(), amqpLimits.streamLookupMs));

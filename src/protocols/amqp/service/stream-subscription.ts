@@ -3,7 +3,6 @@ import { compileFilter } from "../../../base/filters/compile-filter.js";
 import { offset } from "../../../base/ids.js";
 import { onAbort } from "../../../base/on-abort.js";
 import type { Position } from "../../../core/broker/data-plane-port.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import type { FollowedBatches } from "../../../server/routing/streams/follow/feed-reader.js";
 import type { TopicReader } from "../../../server/routing/streams/follow/topic-reader.js";
 import { followTopic } from "../../../server/routing/streams/follow.js";
@@ -15,11 +14,12 @@ import { longField, withField } from "../model/field-table.js";
 import { messageOfRecord } from "../model/message-record.js";
 import type { StoredQueueInfo } from "../model/topology.js";
 import type { Delivery, QueueConsumer, Subscription } from "./amqp-queue.js";
+import type { AmqpRouting } from "./amqp-routing.js";
 import { BriefDelivery } from "./brief-delivery.js";
 import { offsetsAt, type StreamStart } from "./stream-starts.js";
 
 export interface StreamReading {
-  readonly routing: Routing;
+  readonly routing: AmqpRouting;
   readonly stream: StoredQueueInfo;
   /** The topic of a deleted stream remains if it was adopted. */
   exists(): boolean;

@@ -5,7 +5,6 @@ import { KIB, queueLimits } from "../../../base/limits.js";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
 import type { PlainRecord } from "../../../server/routing/append.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import { write } from "../../../server/routing/streams/write.js";
 import { NO_QUOTA } from "../../../server/security/quotas/call-quota.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
@@ -15,6 +14,7 @@ import { levelOf } from "../model/priority-level.js";
 import { bytesOf } from "../model/short-text.js";
 import type { StoredQueueInfo } from "../model/topology.js";
 import { NO_REFUSALS, type Published, type Refusals } from "./amqp-queue.js";
+import type { AmqpRouting } from "./amqp-routing.js";
 import { hasLeftMqtt } from "./dead-letters/has-left-mqtt.js";
 import { sendDeadLetters } from "./dead-letters/send-dead-letters.js";
 import { topicCall } from "./own-call.js";
@@ -31,7 +31,7 @@ const OVERHEAD_BYTES = 16;
  * deletion may then have preceded the publish, and the message may belong in a successor. Nor does it hold if `refusalAfterDeletion` returns an error.
  */
 export async function publishToTopic(
-  routing: Routing,
+  routing: AmqpRouting,
   queue: StoredQueueInfo | undefined,
   messages: readonly Published[],
   call: SessionCall,
@@ -68,7 +68,12 @@ const refuseAll = (positions: Iterable<number>, error: QuireError | undefined): 
   error === undefined ? NO_REFUSALS : new Map(Array.from(positions, (position) => [position, error]));
 
 /** A message keeps its QUEUE_FULL only if its dead letter is confirmed, because the source of a dead letter then stops sending it. */
-async function deadLetterOverflow(routing: Routing, queue: StoredQueueInfo, messages: readonly Published[], refusals: Map<number, QuireError>): Promise<void> {
+async function deadLetterOverflow(
+  routing: AmqpRouting,
+  queue: StoredQueueInfo,
+  messages: readonly Published[],
+  refusals: Map<number, QuireError>,
+): Promise<void> {
   const positions = [...messages.keys()].filter((position) => refusals.get(position)?.reason === "QUEUE_FULL");
   const letters = positions.map((position) => ({ message: (messages[position] as Published).message, reason: "maxlen" as const }));
   const current = routing.view.amqp.queue(queue) ?? queue;
@@ -78,7 +83,7 @@ async function deadLetterOverflow(routing: Routing, queue: StoredQueueInfo, mess
   for (const [at, error] of failures) refusals.set(positions[at] as number, error);
 }
 
-export function recordsFor({ view }: Routing, queue: StoredQueueInfo, messages: readonly Published[]): PlainRecord[] {
+export function recordsFor({ view }: AmqpRouting, queue: StoredQueueInfo, messages: readonly Published[]): PlainRecord[] {
   const topic = queue.ownsTopic ? undefined : view.topic(queue.topic);
   // In a topic of MQTT, the key is the name under which devices get the message.
   const isMapped = isSourceTopic(view.mqtt, queue.topic);
@@ -94,7 +99,7 @@ export function recordsFor({ view }: Routing, queue: StoredQueueInfo, messages: 
 }
 
 /** Implements `AmqpQueue.refusalOf`. */
-export function topicRefusal({ view, time, mqttBroker }: Routing, queue: StoredQueueInfo, published: Published): QuireError | undefined {
+export function topicRefusal({ view, time, mqttBroker }: AmqpRouting, queue: StoredQueueInfo, published: Published): QuireError | undefined {
   const job = isSourceTopic(view.mqtt, queue.topic) && mqttBroker.strictMessages ? jobOf(queue, published) : null;
   if (job === null || hasLeftMqtt(view, queue.vhost, published.message)) return undefined;
   return orderRefusal(view.mqtt, { topic: queue.topic, key: bytesOf(published.message.routingKey), nowMs: time.now().latestMs }, job);

@@ -26,7 +26,7 @@ export interface MeasuredKafkaLags {
   readonly partitions: readonly PartitionLag[];
 }
 
-export const NO_KAFKA_LAGS: MeasuredKafkaLags = { groups: [], partitions: [] };
+const NO_KAFKA_LAGS: MeasuredKafkaLags = { groups: [], partitions: [] };
 
 /** The lag of further groups is unknown. */
 const OFFSETS_MAX = 20_000;
@@ -47,6 +47,10 @@ export class KafkaGroupLags {
 
   constructor(options: KafkaGroupLagsOptions) {
     this.#options = options;
+  }
+
+  get latest(): MeasuredKafkaLags {
+    return this.#latest;
   }
 
   async measure(): Promise<MeasuredKafkaLags> {

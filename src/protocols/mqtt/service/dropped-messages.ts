@@ -1,5 +1,5 @@
-import type { Routing } from "../../../server/routing/routing.js";
 import { type CountDropped, type DropReason, isRequested, type MqttReport } from "../model/losses.js";
+import type { MqttRouting } from "./mqtt-routing.js";
 
 const LOG_PERIOD_MS = 60_000;
 /** A series of losses ends after this time without another. */
@@ -11,9 +11,9 @@ export class DroppedMessages {
   readonly totals = new Map<DropReason, number>();
   readonly #loggedMs = new Map<DropReason, number>();
   readonly #series = new Map<DropReason, { readonly count: number; readonly endMs: number }>();
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
 
-  constructor(routing: Routing) {
+  constructor(routing: MqttRouting) {
     this.#routing = routing;
   }
 

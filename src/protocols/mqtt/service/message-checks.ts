@@ -4,13 +4,13 @@ import { metadataNotRead } from "../../../base/refusals.js";
 import { shown } from "../../../base/shown.js";
 import { LARGE_RECORD_REMEDY } from "../../../base/topics/size-limits.js";
 import { sizeLimitsFor } from "../../../server/routing/encode-batch.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import { UNWANTED_CHARACTER } from "../model/deliverable.js";
 import { sizeProblem } from "../model/names.js";
 import type { Source } from "./mappings-port.js";
+import type { MqttRouting } from "./mqtt-routing.js";
 
 /** Like `Mappings.targetOf`, and creates the default topic if it is missing. @throws QuireError */
-export async function preparedHome({ mqtt: { mappings }, view }: Routing, name: string): Promise<Source> {
+export async function preparedHome({ mqtt: { mappings }, view }: MqttRouting, name: string): Promise<Source> {
   await mappings.prepare();
   const home = mappings.targetOf(name, Buffer.from(name));
   if (home === undefined) throw metadataNotRead(view.self);
@@ -23,7 +23,7 @@ export function textRefusal(kind: "name" | "filter", text: string): QuireError |
 }
 
 /** Tools trust `$SYS` to come from the broker, and nobody could subscribe to a name below `$share`. */
-export function nameRefusal({ mqttBroker }: Routing, name: string): QuireError | undefined {
+export function nameRefusal({ mqttBroker }: MqttRouting, name: string): QuireError | undefined {
   if (mqttBroker.strictMessages && UNWANTED_CHARACTER.test(name)) {
     return new QuireError(
       "INVALID_NAME",
@@ -39,7 +39,7 @@ export const tooLarge = (bytes: number, limit: number, remedy: string): QuireErr
     details: { bytes, limit },
   });
 
-export function sizeRefusal({ view, writer }: Routing, { topic }: Source, bytes: number): QuireError | undefined {
+export function sizeRefusal({ view, writer }: MqttRouting, { topic }: Source, bytes: number): QuireError | undefined {
   const { recordBytesMax, batchBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, topic);
   const limit = Math.min(recordBytesMax, batchBytesMax);
   return bytes <= limit ? undefined : tooLarge(bytes, limit, `in topic ${topic}; ${LARGE_RECORD_REMEDY}`);

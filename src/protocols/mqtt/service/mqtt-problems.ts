@@ -1,16 +1,20 @@
 import { groupBy } from "../../../base/algorithms/group-by.js";
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { formatDuration, formatShare, plural } from "../../../base/text/format.js";
+import type { BrokerReport } from "../../../server/statistics/broker-report.js";
 import type { Findings } from "../../../server/statistics/problems/findings.js";
 import type { Problem } from "../../../server/statistics/problems/problem.js";
-import { explainDrop } from "../model/losses.js";
+import { explainDrop, type MqttReport } from "../model/losses.js";
+
+/** The field is null in the report of a release without MQTT. */
+type ReportWithMqtt = BrokerReport & { readonly mqtt?: MqttReport | null };
 
 const NEARLY_FULL = 0.8;
 const STUCK_MS = 30_000;
 
 /** A hash spreads the sessions, so a cause affects all brokers alike, and is one problem. */
 export function* mqttProblems({ now, seen }: Findings): Iterable<Problem> {
-  const reports = now.brokers.flatMap(({ report }) => report?.mqtt ?? []);
+  const reports = now.brokers.flatMap(({ report }: { readonly report?: ReportWithMqtt | undefined }) => report?.mqtt ?? []);
   const waitMs = Math.max(...reports.map(({ outboxWaitMs }) => outboxWaitMs));
   if (waitMs >= STUCK_MS) {
     yield {

@@ -1,61 +1,7 @@
-import { setMaxListeners } from "node:events";
-import type { ProducerIds } from "../../../server/routing/producer-ids.js";
 import type { Routing } from "../../../server/routing/routing.js";
-import { MqttOperator } from "./admin/mqtt-operator.js";
-import { SessionBackup } from "./backup/session-backup.js";
-import { Coordinators } from "./coordinator/coordinators.js";
-import { DroppedMessages } from "./dropped-messages.js";
-import { MessageCache } from "./feed/message-cache.js";
-import { SourceRanges } from "./feed/source-ranges.js";
-import { Host } from "./host/host.js";
-import { LocalMappings } from "./mappings/local-mappings.js";
-import type { Mappings } from "./mappings-port.js";
-import { LineCalls } from "./pipes/line-calls.js";
-import { brokerStops, Lines } from "./pipes/lines.js";
-import { Retained } from "./retained/retained.js";
+import type { MqttParts } from "./mqtt-parts.js";
 
-/** The part of routing for MQTT. Every broker has it, because any broker may lead a source or a coordinator. */
-export class MqttRouting {
-  readonly lines: Lines;
-  readonly calls: LineCalls;
-  readonly dropped: DroppedMessages;
-  readonly mappings: Mappings;
-  readonly retained: Retained;
-  readonly backup: SessionBackup;
-  readonly ranges: SourceRanges;
-  readonly cache: MessageCache;
-  readonly coordinators: Coordinators;
-  readonly sessions: Host;
-  readonly operator: MqttOperator;
-  readonly producerIds: ProducerIds;
-  readonly #stopping = new AbortController();
-
-  constructor(routing: Routing, producerIds: ProducerIds) {
-    setMaxListeners(0, this.stopped);
-    this.lines = new Lines(routing);
-    this.calls = new LineCalls(routing, this.lines, this.stopped);
-    this.dropped = new DroppedMessages(routing);
-    this.mappings = new LocalMappings(routing);
-    this.retained = new Retained(routing, { mappings: this.mappings, calls: this.calls, dropped: this.dropped.count });
-    this.backup = new SessionBackup(routing, this.calls);
-    this.ranges = new SourceRanges(routing, this.calls);
-    this.cache = new MessageCache(routing);
-    this.coordinators = new Coordinators(routing, this.lines, this.calls);
-    this.sessions = new Host(routing);
-    this.operator = new MqttOperator(routing, this.calls);
-    this.producerIds = producerIds;
-  }
-
-  get stopped(): AbortSignal {
-    return this.#stopping.signal;
-  }
-
-  close(): void {
-    this.#stopping.abort(brokerStops());
-    this.retained.close();
-    this.backup.close();
-    this.coordinators.close();
-    this.sessions.fanOut.close();
-    this.lines.close();
-  }
+/** `Routing` with the parts that only MQTT uses. */
+export interface MqttRouting extends Routing {
+  readonly mqtt: MqttParts;
 }

@@ -2,7 +2,7 @@ import { InvariantError } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import { retryDelayMs } from "../../../base/retry.js";
 import { awaitView } from "../../../server/routing/await-view.js";
-import type { Routing } from "../../../server/routing/routing.js";
+import type { MqttRouting } from "./mqtt-routing.js";
 
 const DELAYS = { retryDelayMsMin: 20, retryDelayMsMax: 500 };
 /** After about half a minute at the earliest, so that no election is logged. */
@@ -15,11 +15,11 @@ export function expected(thrown: unknown): QuireError {
 }
 
 /** Waits before the next attempt. A change of the view ends the pause, because it may name a new leader. */
-export const pauseAfter = (routing: Routing, failures: number, signal: AbortSignal): Promise<void> =>
+export const pauseAfter = (routing: MqttRouting, failures: number, signal: AbortSignal): Promise<void> =>
   awaitView(routing, retryDelayMs(failures, DELAYS, routing.random), signal, () => true);
 
 /** Repeats `attempt` until it succeeds. @throws QuireError the reason of the signal, or a failure that `isFinal` */
-export async function retrying<T>(routing: Routing, signal: AbortSignal, attempt: () => Promise<T>, isFinal?: (error: QuireError) => boolean): Promise<T> {
+export async function retrying<T>(routing: MqttRouting, signal: AbortSignal, attempt: () => Promise<T>, isFinal?: (error: QuireError) => boolean): Promise<T> {
   for (let failures = 1; ; failures++) {
     signal.throwIfAborted();
     try {

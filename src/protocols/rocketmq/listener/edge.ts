@@ -1,8 +1,8 @@
 /** What the handlers of RocketMQ's methods get from the server, and what they give to it. */
 
 import type { Logger, Metrics } from "../../../base/ports.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
+import type { RocketmqRouting } from "../service/rocketmq-routing.js";
 import type { Consumers } from "./consume/consumers.js";
 import type { Init, Proto, ReceiveMessageRequest, ReceiveMessageResponse, TelemetryCommand, UnaryName } from "./messages.js";
 
@@ -17,7 +17,7 @@ export interface RocketmqSettings {
 
 /** One object for each broker. */
 export interface RocketmqEdge {
-  readonly routing: Routing;
+  readonly routing: RocketmqRouting;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly settings: RocketmqSettings;

@@ -1,8 +1,8 @@
 import { QuireError } from "../../../base/errors.js";
 import type { PlainRecord } from "../../../server/routing/append.js";
 import { sizeLimitsFor } from "../../../server/routing/encode-batch.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import { type WrittenPart, write } from "../../../server/routing/streams/write.js";
+import type { RocketmqRouting } from "../service/rocketmq-routing.js";
 import type { UnaryHandler } from "./edge.js";
 import { recordOf } from "./message-record.js";
 import { type Init, type Message, MessageType, type SendMessageResponse, type SendResultEntry } from "./messages.js";
@@ -51,7 +51,7 @@ function commonTopic(messages: readonly Message[]): string {
   throw new Refusal(Code.MESSAGE_CORRUPTED, `a batch has messages for ${topic} and ${topicOf(other.topic)}; send one batch for each topic`);
 }
 
-function recordsOf({ view, writer, time }: Routing, topic: string, messages: readonly Message[]): PlainRecord[] {
+function recordsOf({ view, writer, time }: RocketmqRouting, topic: string, messages: readonly Message[]): PlainRecord[] {
   const { recordBytesMax, batchBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, topic);
   const options = { nowMs: time.now().latestMs, bodyBytesMax: recordBytesMax };
   let bytes = 0;

@@ -1,10 +1,10 @@
 import { type CallContext, countdown, ownCall } from "../../../base/call-context.js";
 import type { NodeId } from "../../../base/ids.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import type { HalfMessage } from "../state/half-messages-port.js";
 import { askHalfBroker } from "./half-requests.js";
 import type { Sender } from "./live-producers.js";
+import type { RocketmqRouting } from "./rocketmq-routing.js";
 
 interface Candidate {
   readonly nodeId: NodeId;
@@ -18,7 +18,7 @@ const ROUND_MS = 5_000;
 const TRIES_MAX = 3;
 
 /** See `AskProducers`. Each check asks one producer, so that two cannot contradict each other. */
-export async function askProducers(routing: Routing, at: TopicPartition, messages: readonly HalfMessage[]): Promise<number> {
+export async function askProducers(routing: RocketmqRouting, at: TopicPartition, messages: readonly HalfMessage[]): Promise<number> {
   const remainingMs = countdown(routing.clock, ROUND_MS);
   const bySender = new Map<string, readonly Candidate[]>();
   for (const [position, message] of messages.entries()) {
@@ -34,7 +34,7 @@ export async function askProducers(routing: Routing, at: TopicPartition, message
 }
 
 /** The sender comes first, because it knows best. */
-async function findCandidates(routing: Routing, at: TopicPartition, sender: Sender): Promise<Candidate[]> {
+async function findCandidates(routing: RocketmqRouting, at: TopicPartition, sender: Sender): Promise<Candidate[]> {
   const lists = routing.view.brokers().map(async ({ nodeId }) => {
     const clientIds = await askHalfBroker(routing, nodeId, { kind: "producers", ...at, sender }, shortCall(routing));
     return clientIds?.map((clientId) => ({ nodeId, clientId })) ?? [];
@@ -44,7 +44,7 @@ async function findCandidates(routing: Routing, at: TopicPartition, sender: Send
 }
 
 /** The candidates take turns, because a producer without a checker ignores the question. */
-async function askOne(routing: Routing, at: TopicPartition, message: HalfMessage, candidates: readonly Candidate[]): Promise<boolean> {
+async function askOne(routing: RocketmqRouting, at: TopicPartition, message: HalfMessage, candidates: readonly Candidate[]): Promise<boolean> {
   for (let tries = 0; tries < Math.min(TRIES_MAX, candidates.length); tries++) {
     const { nodeId, clientId } = candidates[(message.checks + tries) % candidates.length] as Candidate;
     if (await askHalfBroker(routing, nodeId, { kind: "check", ...at, clientId, message }, shortCall(routing))) return true;
@@ -52,4 +52,4 @@ async function askOne(routing: Routing, at: TopicPartition, message: HalfMessage
   return false;
 }
 
-const shortCall = ({ clock }: Routing): CallContext => ownCall(countdown(clock, CALL_MS));
+const shortCall = ({ clock }: RocketmqRouting): CallContext => ownCall(countdown(clock, CALL_MS));

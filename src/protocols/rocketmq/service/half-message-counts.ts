@@ -1,12 +1,19 @@
 import { groupBy } from "../../../base/algorithms/group-by.js";
 import { sumOf } from "../../../base/algorithms/sum-of.js";
+import type { BrokerReport } from "../../../server/statistics/broker-report.js";
 import type { HalfReport } from "../state/half-messages-port.js";
 
 /** The half messages of a topic, in some or all of its partitions. */
-export type HalfMessageCount = Omit<HalfReport, "partition">;
+type HalfMessageCount = Omit<HalfReport, "partition">;
+
+type ReportWithHalfMessages = BrokerReport & { readonly halfMessages?: readonly HalfMessageCount[] };
 
 /** The number of topics in a report or an answer. */
 const TOPICS_MAX = 1_000;
+
+/** Returns the counts in the reports of brokers, each of which covers the partitions that it leads. */
+export const reportedCounts = (brokers: readonly { readonly report?: ReportWithHalfMessages | undefined }[]): HalfMessageCount[] =>
+  brokers.flatMap(({ report }) => report?.halfMessages ?? []);
 
 /** Adds up the counts of each topic. The topics with the most dead messages come first, so that the limit drops them last. */
 export function countsByTopic(parts: readonly HalfMessageCount[]): HalfMessageCount[] {

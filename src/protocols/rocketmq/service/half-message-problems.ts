@@ -1,11 +1,11 @@
 import { plural } from "../../../base/text/format.js";
 import type { Findings } from "../../../server/statistics/problems/findings.js";
 import type { Problem } from "../../../server/statistics/problems/problem.js";
-import { countsByTopic } from "./half-message-counts.js";
+import { countsByTopic, reportedCounts } from "./half-message-counts.js";
 
 /** Unlike dead letters, dead half messages stay a problem until they are decided, because they take the room of new ones. */
 export function* halfMessageProblems({ now, seen }: Findings): Iterable<Problem> {
-  for (const { topic, dead } of countsByTopic(now.brokers.flatMap(({ report }) => report?.halfMessages ?? []))) {
+  for (const { topic, dead } of countsByTopic(reportedCounts(now.brokers))) {
     if (dead === 0) continue;
     yield {
       kind: "HALF_MESSAGES_DEAD",

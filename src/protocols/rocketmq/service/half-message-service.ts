@@ -8,7 +8,7 @@ import { checkReady } from "../../../server/routing/topics.js";
 import type { Empty, Init } from "../../../wire/messages/messages.js";
 import type * as messages from "../../../wire/messages/transaction-messages.js";
 import { halfLimits, partitionOfTransaction } from "../state/half-messages-port.js";
-import { countsByTopic } from "./half-message-counts.js";
+import { countsByTopic, reportedCounts } from "./half-message-counts.js";
 import * as half from "./half-messages.js";
 
 const PAGE_SIZE_DEFAULT = 100;
@@ -17,7 +17,7 @@ export async function countHalfMessages(edge: Edge, _request: Empty, context: Ca
   checkReady(edge.view);
   const { brokers } = (await edge.statistics.cluster()).snapshot;
   return {
-    topics: countsByTopic(brokers.flatMap(({ report }) => report?.halfMessages ?? []).filter(({ topic }) => maySee(context, "topic", topic))),
+    topics: countsByTopic(reportedCounts(brokers).filter(({ topic }) => maySee(context, "topic", topic))),
     unreportedBrokers: brokers.flatMap(({ info, report }) => (report === undefined ? info.nodeId : [])),
   };
 }

@@ -8,7 +8,6 @@ import { compactionOf } from "../../../base/topics/cleanup.js";
 import type { TopicInfo } from "../../../core/cluster/view.js";
 import type { PlainRecord } from "../../../server/routing/append.js";
 import { checkRecords, encodeBatch, invalidField, sizeLimitsFor } from "../../../server/routing/encode-batch.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import { checkReady } from "../../../server/routing/topics.js";
 import {
   type HalfDecision,
@@ -20,6 +19,7 @@ import {
 } from "../state/half-messages-port.js";
 import { askHalfLeader } from "./half-requests.js";
 import { userOf } from "./live-producers.js";
+import type { RocketmqRouting } from "./rocketmq-routing.js";
 
 export interface NewHalfMessage extends Pick<HalfMessage, "messageId" | "clientId" | "sentTo" | "checksMax" | "checkIntervalMs"> {
   readonly topic: string;
@@ -34,7 +34,11 @@ export interface HalfPage {
 }
 
 /** Returns the transaction id. A repetition, with the same user, message id and value, stores nothing. @throws QuireError */
-export async function storeHalfMessage(routing: Routing, { topic, record, checkAfterMs, ...about }: NewHalfMessage, context: CallContext): Promise<string> {
+export async function storeHalfMessage(
+  routing: RocketmqRouting,
+  { topic, record, checkAfterMs, ...about }: NewHalfMessage,
+  context: CallContext,
+): Promise<string> {
   const info = await findTopic(routing, topic, context);
   if (compactionOf(info.settings) !== undefined) throw invalidField("topic", `${topic} is compacted, and half messages have no key; use another topic`);
   const user = userOf(context);
@@ -70,7 +74,7 @@ export async function storeHalfMessage(routing: Routing, { topic, record, checkA
 }
 
 /** Commits or discards an undecided or dead message. Can be repeated. @throws QuireError HALF_MESSAGE_NOT_FOUND, HALF_MESSAGE_DECIDED */
-export async function decideHalfMessage(routing: Routing, topic: string, decision: HalfDecision, context: CallContext): Promise<void> {
+export async function decideHalfMessage(routing: RocketmqRouting, topic: string, decision: HalfDecision, context: CallContext): Promise<void> {
   const { partitions } = await findTopic(routing, topic, context);
   const partition = partitionOfTransaction(decision.transactionId) ?? partitions;
   if (partition >= partitions) {
@@ -82,7 +86,12 @@ export async function decideHalfMessage(routing: Routing, topic: string, decisio
 }
 
 /** Returns a page, ordered by partition and then by transaction id. @throws QuireError INVALID_PAGE_TOKEN, and the error of an unavailable partition */
-export async function listHalfMessages(routing: Routing, topic: string, { state, after, countMax }: HalfSelection, context: CallContext): Promise<HalfPage> {
+export async function listHalfMessages(
+  routing: RocketmqRouting,
+  topic: string,
+  { state, after, countMax }: HalfSelection,
+  context: CallContext,
+): Promise<HalfPage> {
   const { partitions, originalPartitions = partitions } = await findTopic(routing, topic, context);
   const first = after === undefined ? 0 : partitionOfTransaction(after);
   if (first === undefined) throw new QuireError("INVALID_PAGE_TOKEN", "the page token is invalid; pass that of the previous page unchanged");
@@ -95,14 +104,14 @@ export async function listHalfMessages(routing: Routing, topic: string, { state,
   return { messages: found.slice(0, count), next: found.length > count ? found[count - 1]?.transactionId : undefined };
 }
 
-function findTopic({ view, topicLookup }: Routing, topic: string, context: CallContext): Promise<TopicInfo> {
+function findTopic({ view, topicLookup }: RocketmqRouting, topic: string, context: CallContext): Promise<TopicInfo> {
   checkTopicName(topic);
   checkReady(view);
   checkJobFeaturesEnabled(view, "half messages");
   return topicLookup.withNewest([topic], context, async () => view.topic(topic) ?? Promise.reject(topicNotFound(topic)));
 }
 
-function encode({ view, writer }: Routing, topic: string, { value, headers }: NewHalfMessage["record"]): Buffer {
+function encode({ view, writer }: RocketmqRouting, topic: string, { value, headers }: NewHalfMessage["record"]): Buffer {
   const records = [{ headers, ...(value && { value }) }];
   checkRecords(records, "messages", 0);
   const { recordBytesMax } = sizeLimitsFor({ limits: writer.limits, view }, topic);

@@ -4,9 +4,9 @@ import type { CallContext } from "../../../base/call-context.js";
 import { toQuireError } from "../../../base/errors.js";
 import type { NodeId } from "../../../base/ids.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import type { HalfDecision, HalfMessage, HalfSelection, ListedHalfMessage } from "../state/half-messages-port.js";
 import type { Sender } from "./live-producers.js";
+import type { RocketmqRouting } from "./rocketmq-routing.js";
 
 interface HalfRequests {
   /** For the leader of the partition. */
@@ -23,7 +23,7 @@ type Kind = keyof HalfRequests;
 export type HalfRequest = { [Each in Kind]: Parameters<HalfRequests[Each]>[0] & TopicPartition & { readonly kind: Each } }[Kind];
 export type HalfAnswer<Asked extends Kind = Kind> = ReturnType<HalfRequests[Asked]>;
 
-export async function answerHalfRequest({ dataPlane: { halfMessages }, liveProducers }: Routing, request: HalfRequest): Promise<HalfAnswer> {
+export async function answerHalfRequest({ dataPlane: { halfMessages }, liveProducers }: RocketmqRouting, request: HalfRequest): Promise<HalfAnswer> {
   switch (request.kind) {
     case "store":
       await halfMessages.at(request).store(request.message);
@@ -44,7 +44,7 @@ export async function answerHalfRequest({ dataPlane: { halfMessages }, liveProdu
 
 /** Repeats a request whose outcome is unknown, because the clients never repeat a decision. */
 export async function askHalfLeader<Request extends HalfRequest>(
-  routing: Routing,
+  routing: RocketmqRouting,
   request: Request,
   context: CallContext,
 ): Promise<HalfAnswer<Request["kind"]>> {
@@ -64,7 +64,7 @@ export async function askHalfLeader<Request extends HalfRequest>(
 
 /** Returns undefined if the broker does not answer. */
 export async function askHalfBroker<Request extends HalfRequest>(
-  routing: Routing,
+  routing: RocketmqRouting,
   nodeId: NodeId,
   request: Request,
   context: CallContext,

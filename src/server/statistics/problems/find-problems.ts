@@ -1,8 +1,6 @@
-import { mqttProblems } from "../../../protocols/mqtt/service/mqtt-problems.js";
-import { halfMessageProblems } from "../../../protocols/rocketmq/service/half-message-problems.js";
 import { brokersDown, controllerMissing, coordinatorsLeaderless, partitionsLeaderless } from "./cluster-problems.js";
 import { diskProblems } from "./disk-problems.js";
-import type { Findings } from "./findings.js";
+import type { Findings, FindProblems } from "./findings.js";
 import { groupProblems } from "./group-problems.js";
 import { replicasIncomplete } from "./incomplete-replicas.js";
 import { type Problem, severities } from "./problem.js";
@@ -18,7 +16,7 @@ import { transactionProblems } from "./transaction-problems.js";
 const KINDS = Object.keys(severities);
 
 /** Returns what needs attention, most urgent first, then the oldest first. Each cause is one problem, which names its effects. */
-export function findProblems(findings: Findings): readonly Problem[] {
+export function findProblems(findings: Findings, ofProtocols: readonly FindProblems[] = []): readonly Problem[] {
   const ofBrokers = [...brokersDown(findings), ...slowBrokers(findings), ...diskProblems(findings)];
   const explained = new Set(ofBrokers.flatMap(({ nodeId }) => nodeId ?? []));
   const all = [
@@ -34,8 +32,7 @@ export function findProblems(findings: Findings): readonly Problem[] {
     ...routeProblems(findings),
     ...scheduleProblems(findings),
     ...queueProblems(findings),
-    ...halfMessageProblems(findings),
-    ...mqttProblems(findings),
+    ...ofProtocols.flatMap((find) => [...find(findings)]),
     ...securityProblems(findings),
   ];
   return all.sort((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind) || a.sinceMs - b.sinceMs);

@@ -1,5 +1,6 @@
 import type { BrokerReport } from "../broker-report.js";
 import type { Snapshot } from "../snapshot.js";
+import type { Problem } from "./problem.js";
 import type { Sightings } from "./sightings.js";
 
 /** What problems are derived from. */
@@ -9,6 +10,8 @@ export interface Findings {
   readonly earlier: Snapshot;
   readonly seen: Sightings;
 }
+
+export type FindProblems = (findings: Findings) => Iterable<Problem>;
 
 /** Whether a broker has started within this time. A start in the future means that a clock was set back, or that the clocks of two brokers differ. */
 export const hasJustStarted = ({ startedMs }: BrokerReport, { measuredMs }: Snapshot, withinMs: number): boolean => Math.abs(measuredMs - startedMs) < withinMs;

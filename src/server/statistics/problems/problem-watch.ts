@@ -1,5 +1,6 @@
 import type { Snapshot } from "../snapshot.js";
 import { findProblems } from "./find-problems.js";
+import type { FindProblems } from "./findings.js";
 import type { Problem } from "./problem.js";
 import { Sightings } from "./sightings.js";
 import { isSilent } from "./slow-brokers.js";
@@ -13,13 +14,13 @@ export class ProblemWatch {
   #earlier: Snapshot | undefined;
   #later: Snapshot | undefined;
 
-  problemsIn(now: Snapshot): readonly Problem[] {
+  problemsIn(now: Snapshot, ofProtocols?: readonly FindProblems[]): readonly Problem[] {
     this.#seen = new Sightings(now.measuredMs, this.#seen);
     if (this.#later === undefined || Math.abs(now.measuredMs - this.#later.measuredMs) >= PERIOD_MS) {
       this.#earlier = this.#later ?? now;
       this.#later = now;
     }
-    const problems = findProblems({ now, earlier: this.#earlier ?? now, seen: this.#seen });
+    const problems = findProblems({ now, earlier: this.#earlier ?? now, seen: this.#seen }, ofProtocols);
     // Without this, a single missed request would end the conditions that only this broker reports, and they would begin anew.
     if (now.brokers.some((broker) => broker.silentSinceMs !== undefined && !isSilent(broker, now))) this.#seen.keepOthers();
     return problems;

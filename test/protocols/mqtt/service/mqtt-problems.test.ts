@@ -1,13 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { MqttReport } from "../../../../src/protocols/mqtt/model/losses.js";
 import { DroppedMessages } from "../../../../src/protocols/mqtt/service/dropped-messages.js";
+import { mqttProblems } from "../../../../src/protocols/mqtt/service/mqtt-problems.js";
 import type { Routing } from "../../../../src/server/routing/routing.js";
 import { ObservedCluster } from "../../../server/statistics/problems/observed-cluster.js";
 
 const problemsOf = (cluster: ObservedCluster): string[] => cluster.after(1).map(({ summary }) => summary);
 
 test("a stuck outbox and a nearly full coordinator are problems from their thresholds", () => {
-  const cluster = new ObservedCluster();
+  const cluster = new ObservedCluster<{ mqtt: MqttReport }>([mqttProblems]);
   cluster.report(1, { mqtt: { losses: [], fullness: 0.79, outboxWaitMs: 29_000 } });
   assert.deepEqual(problemsOf(cluster), []);
   cluster.report(2, { mqtt: { losses: [], fullness: 0.8, outboxWaitMs: 30_000 } });
@@ -16,7 +18,7 @@ test("a stuck outbox and a nearly full coordinator are problems from their thres
 
 test("losses that nobody has asked for are one problem for each reason, until 15 minutes after the last", () => {
   let nowMs = 0;
-  const cluster = new ObservedCluster();
+  const cluster = new ObservedCluster<{ mqtt: MqttReport }>([mqttProblems]);
   const dropped = new DroppedMessages({ clock: { monotonicMs: () => nowMs }, mqttBroker: { logger: { info() {}, warn() {} } } } as unknown as Routing);
   const after = (minutes: number): string[] => {
     nowMs += minutes * 60_000;

@@ -4,6 +4,7 @@ import type { QueueGroupInfo } from "../../../../src/core/cluster/queue-info.js"
 import type { ServedQueue } from "../../../../src/protocols/amqp/model/topology.js";
 import type { BrokerReport, FollowerReport, GroupReport, QueueGroupReport, TopicReport } from "../../../../src/server/statistics/broker-report.js";
 import { Placements } from "../../../../src/server/statistics/placements.js";
+import type { FindProblems } from "../../../../src/server/statistics/problems/findings.js";
 import type { Problem } from "../../../../src/server/statistics/problems/problem.js";
 import { ProblemWatch } from "../../../../src/server/statistics/problems/problem-watch.js";
 import { combine, type Snapshot } from "../../../../src/server/statistics/snapshot.js";
@@ -29,18 +30,20 @@ const HEALTHY: BrokerReport = {
 };
 
 /** Three brokers whose state a test sets, and a topic `orders` with six partitions. A snapshot is made every second. */
-export class ObservedCluster {
+export class ObservedCluster<ProtocolFields = unknown> {
   readonly view = new FakeView(1);
   readonly groups = new FakeGroupsView();
   /** The times since which brokers do not answer, by node id. */
   readonly silent = new Map<number, number>();
   readonly #reports = new Map<number, Partial<BrokerReport>>();
   readonly #watch = new ProblemWatch();
+  readonly #protocolProblems: readonly FindProblems[];
   #problems: readonly Problem[] = [];
   #queues: readonly QueueGroupInfo[] = [];
   nowMs = BEGIN_MS;
 
-  constructor() {
+  constructor(protocolProblems: readonly FindProblems[] = []) {
+    this.#protocolProblems = protocolProblems;
     this.view.addTopic("orders", 6);
     for (let partition = 0; partition < 6; partition++) this.lead(partition, 1 + (partition % 3));
   }
@@ -56,7 +59,7 @@ export class ObservedCluster {
     for (let partition = 0; partition < 6; partition++) if (1 + (partition % 3) === broker) this.lead(partition, 1 + (broker % 3));
   }
 
-  report(broker: number, change: Partial<BrokerReport>): void {
+  report(broker: number, change: Partial<BrokerReport> | (Partial<BrokerReport> & ProtocolFields)): void {
     this.#reports.set(broker, { ...this.#reports.get(broker), ...change });
   }
 
@@ -98,7 +101,7 @@ export class ObservedCluster {
     for (let second = 1; second <= seconds; second++) {
       this.nowMs += 1_000;
       change(second);
-      this.#problems = this.#watch.problemsIn(this.snapshot());
+      this.#problems = this.#watch.problemsIn(this.snapshot(), this.#protocolProblems);
     }
     return this.#problems;
   }

@@ -1,5 +1,5 @@
+import type { AmqpParts } from "../../../../src/protocols/amqp/service/amqp-parts.js";
 import type { QueueCounts } from "../../../../src/protocols/amqp/service/amqp-queue.js";
-import type { AmqpRouting } from "../../../../src/protocols/amqp/service/amqp-routing.js";
 import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
 import { ignoreRefusal } from "../queues/sim-worker.js";
 import type { SimBroker } from "../sim-broker.js";
@@ -41,7 +41,7 @@ export class Leftovers {
   }
 }
 
-function heldBy({ topology, temporary, transactions }: AmqpRouting): string[] {
+function heldBy({ topology, temporary, transactions }: AmqpParts): string[] {
   const held = {
     "temporary queues": temporary.list(VHOST).length,
     "stored auto-delete queues": topology.queues(VHOST).filter(({ kind, spec }) => kind === "stored" && spec.autoDelete).length,

@@ -1,10 +1,10 @@
 /** The interfaces between a channel and its three parts, and among the parts. */
 
 import type { Logger, Metrics } from "../../../../base/ports.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { AmqpMessage } from "../../model/message.js";
 import type { Delivery, DeliverySource, Disposition } from "../../service/amqp-queue.js";
+import type { AmqpRouting } from "../../service/amqp-routing.js";
 import type { TopologyCall } from "../../service/topology-port.js";
 import type { Content, ContentMethod, Method, MethodKind } from "../codec/methods.js";
 import type { UnconfirmedMemory } from "../connection/unconfirmed-memory.js";
@@ -37,7 +37,7 @@ export interface ChannelConnection {
 export interface ChannelPort {
   readonly id: number;
   readonly vhost: string;
-  readonly routing: Routing;
+  readonly routing: AmqpRouting;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly connection: ChannelConnection;

@@ -1,9 +1,9 @@
 import { QuireError } from "../../../../base/errors.js";
 import type { Logger, Metrics } from "../../../../base/ports.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { preconditionFailed } from "../../model/amqp-refusals.js";
+import type { AmqpRouting } from "../../service/amqp-routing.js";
 import type { TopologyCall } from "../../service/topology-port.js";
 import { readProperties } from "../codec/content-header.js";
 import type { Frame } from "../codec/frames.js";
@@ -41,7 +41,7 @@ const channelClosed = new QuireError("CANCELLED", "the channel is closed");
 export class Channel implements ChannelPort {
   readonly id: number;
   readonly vhost: string;
-  readonly routing: Routing;
+  readonly routing: AmqpRouting;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly connection: ChannelConnection;

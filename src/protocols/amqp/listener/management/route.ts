@@ -3,16 +3,16 @@
 import { shown } from "../../../../base/shown.js";
 import type { ListenerPort } from "../../../../server/listener/listener.js";
 import type { LocalConnections } from "../../../../server/routing/connections.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { Statistics } from "../../../../server/statistics/statistics.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { type FileEntry, type ListName, readDefinitions } from "../../model/definitions-file.js";
 import type { AmqpName } from "../../model/topology.js";
+import type { AmqpRouting } from "../../service/amqp-routing.js";
 import type { TopologyCall } from "../../service/topology-port.js";
 import { type Answer, badRequest, HttpProblem, notFound } from "./http-problem.js";
 
 export interface ManagedBroker {
-  readonly routing: Routing;
+  readonly routing: AmqpRouting;
   readonly statistics: Pick<Statistics, "cluster">;
   readonly connections: LocalConnections;
   /** The ports of AMQP and of this API. */

@@ -1,6 +1,5 @@
 import { countdown, ownCall } from "../../../../base/call-context.js";
 import type { QuireError } from "../../../../base/errors.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { DeathReason } from "../../model/death-reason.js";
@@ -8,6 +7,7 @@ import type { AmqpMessage } from "../../model/message.js";
 import { recordOfMessage } from "../../model/message-record.js";
 import type { AmqpName, AmqpQueueSpec, QueueRules } from "../../model/topology.js";
 import type { AmqpQueue, Published, Refusals } from "../amqp-queue.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 import { copyFor } from "../publish.js";
 import { DeadLetterRights } from "../rights/route-rights.js";
 import { deadLetterOf, queuesOfCycle } from "./dead-letter-of.js";
@@ -34,7 +34,7 @@ interface Copy extends Published {
  * @returns the refusals of the letters that some target has not confirmed. After PERMISSION_DENIED, this call has sent no copy
  * @throws QuireError NOT_READY
  */
-export async function sendDeadLetters(routing: Routing, queue: AmqpQueueSpec, rules: QueueRules, letters: readonly DyingMessage[]): Promise<Refusals> {
+export async function sendDeadLetters(routing: AmqpRouting, queue: AmqpQueueSpec, rules: QueueRules, letters: readonly DyingMessage[]): Promise<Refusals> {
   // Before the wait, in which the policy that `rules` come from may change.
   const rights = new DeadLetterRights(routing, queue, rules);
   const behind = rules.deadLetterExchange === undefined ? undefined : routing.amqp.topology.catchUp(ownCall(countdown(routing.clock, CATCH_UP_MS)));
@@ -49,7 +49,7 @@ export async function sendDeadLetters(routing: Routing, queue: AmqpQueueSpec, ru
   return refusals;
 }
 
-function routeLetters({ amqp, time }: Routing, { vhost, name }: AmqpName, rules: QueueRules, letters: readonly DyingMessage[], rights: DeadLetterRights) {
+function routeLetters({ amqp, time }: AmqpRouting, { vhost, name }: AmqpName, rules: QueueRules, letters: readonly DyingMessage[], rights: DeadLetterRights) {
   const copies = new Map<AmqpQueue, Copy[]>();
   const routed = new Set<number>();
   const refusals = new Map<number, QuireError>();

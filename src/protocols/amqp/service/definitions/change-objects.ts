@@ -3,7 +3,6 @@ import type { Authors } from "../../../../base/access/authors.js";
 import { unreachable } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
 import { shown } from "../../../../base/shown.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpQueueNotFound, describeObject, exchangeNotFound, preconditionFailed, vhostNotFound } from "../../model/amqp-refusals.js";
 import { type AmqpObject, bindingName } from "../../model/descriptions.js";
@@ -11,6 +10,7 @@ import { exchangeTypeOf } from "../../model/exchange-rules.js";
 import { isTemporary } from "../../model/queue-rules.js";
 import type { AmqpQueueSpec, BindingSpec, ExchangeSpec } from "../../model/topology.js";
 import type { ExistingTopic } from "../../state/amqp-info.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 import { checkShortText } from "../topology/requests.js";
 import type { QueueDeletion, TopologyCall } from "../topology-port.js";
 
@@ -27,7 +27,7 @@ export function checkNames({ kind, spec }: AmqpObject): void {
 }
 
 /** The object may have further fields, which must not reach the metadata. @param attach only for a queue */
-export async function declareObject(routing: Routing, object: AmqpObject, call: SessionCall, attach?: ExistingTopic, authors?: Authors): Promise<void> {
+export async function declareObject(routing: AmqpRouting, object: AmqpObject, call: SessionCall, attach?: ExistingTopic, authors?: Authors): Promise<void> {
   const [{ topology }, by] = [routing.amqp, { call, connection: undefined, authors }];
   checkNames(object);
   switch (object.kind) {
@@ -51,7 +51,12 @@ const exchangeSpecOf = ({ vhost, name, type, durable, autoDelete, internal, argu
   arguments: table,
 });
 
-async function declareQueue({ amqp: { topology }, view }: Routing, given: AmqpQueueSpec, by: TopologyCall, attach: ExistingTopic | undefined): Promise<void> {
+async function declareQueue(
+  { amqp: { topology }, view }: AmqpRouting,
+  given: AmqpQueueSpec,
+  by: TopologyCall,
+  attach: ExistingTopic | undefined,
+): Promise<void> {
   const { vhost, name, durable, exclusive, autoDelete } = given;
   const spec = { vhost, name, durable, exclusive, autoDelete, arguments: given.arguments };
   if (isTemporary(spec, view.featureLevel)) throw preconditionFailed("only an AMQP client can declare a temporary queue, such as an exclusive one", spec);
@@ -61,7 +66,7 @@ async function declareQueue({ amqp: { topology }, view }: Routing, given: AmqpQu
 }
 
 /** Returns the number of ready messages that a queue had. The permission is checked first, so the answer does not reveal whether an object exists. */
-export async function deleteObject(routing: Routing, object: AmqpObject, conditions: QueueDeletion, call: SessionCall): Promise<number> {
+export async function deleteObject(routing: AmqpRouting, object: AmqpObject, conditions: QueueDeletion, call: SessionCall): Promise<number> {
   const [{ topology }, by] = [routing.amqp, { call, connection: undefined }];
   checkNames(object);
   await topology.catchUp(call);

@@ -1,8 +1,8 @@
 import { type CallContext, countdown } from "../../../../base/call-context.js";
 import type { NodeId } from "../../../../base/ids.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { type AmqpQueueDescription, type AmqpQueueStatus, compareNames } from "../../model/descriptions.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 import { listObjects } from "./list-objects.js";
 
 interface GroupNumbers {
@@ -52,7 +52,7 @@ const indexes = new WeakMap<ClusterNumbers["snapshot"], ReadonlyMap<number, Grou
  * @throws QuireError VHOST_NOT_FOUND
  */
 export async function describeQueues(
-  routing: Routing,
+  routing: AmqpRouting,
   statistics: QueueStatistics | undefined,
   { vhost, matches = () => true }: QueueSelection,
   context: CallContext,
@@ -63,7 +63,7 @@ export async function describeQueues(
 
 /** Reads the numbers of these queues, and returns a function that describes one of them. A page then costs no descriptions of other queues. */
 export async function queueDescriber(
-  routing: Routing,
+  routing: AmqpRouting,
   statistics: QueueStatistics | undefined,
   queues: readonly AmqpQueue[],
   context: CallContext,
@@ -73,7 +73,7 @@ export async function queueDescriber(
 }
 
 /** Lists the fields one by one, because a literal that begins with a spread costs a hidden class for each queue. */
-function describe({ view, queues }: Routing, { spec, kind, rules, topic }: AmqpQueue, status: Partial<AmqpQueueStatus>): AmqpQueueDescription {
+function describe({ view, queues }: AmqpRouting, { spec, kind, rules, topic }: AmqpQueue, status: Partial<AmqpQueueStatus>): AmqpQueueDescription {
   const stored = kind === "temporary" ? undefined : view.amqp.queue(spec);
   return {
     vhost: spec.vhost,
@@ -100,7 +100,7 @@ function describe({ view, queues }: Routing, { spec, kind, rules, topic }: AmqpQ
 }
 
 async function readNumbers(
-  routing: Routing,
+  routing: AmqpRouting,
   statistics: QueueStatistics,
   queues: readonly AmqpQueue[],
   context: CallContext,
@@ -127,7 +127,7 @@ function groupsById({ snapshot }: ClusterNumbers): ReadonlyMap<number, GroupNumb
   return index;
 }
 
-const clusterNumbers = ({ clock }: Routing, statistics: QueueStatistics): Promise<ClusterNumbers | undefined> =>
+const clusterNumbers = ({ clock }: AmqpRouting, statistics: QueueStatistics): Promise<ClusterNumbers | undefined> =>
   new Promise((resolve, reject) => {
     const timer = clock.after(NUMBERS_WAIT_MS, () => resolve(statistics.latest?.()));
     statistics
@@ -136,7 +136,7 @@ const clusterNumbers = ({ clock }: Routing, statistics: QueueStatistics): Promis
       .finally(() => timer.cancel());
   });
 
-async function countTemporary({ amqp, clock }: Routing, queues: readonly AmqpQueue[], context: CallContext): Promise<ReadonlyMap<AmqpQueue, QueueCounts>> {
+async function countTemporary({ amqp, clock }: AmqpRouting, queues: readonly AmqpQueue[], context: CallContext): Promise<ReadonlyMap<AmqpQueue, QueueCounts>> {
   const vhosts = new Set(queues.flatMap(({ kind, spec }) => (kind === "temporary" ? spec.vhost : [])));
   const remainingMs = countdown(clock, Math.min(NUMBERS_WAIT_MS, context.remainingMs()));
   const counts = await Promise.all([...vhosts].map((vhost) => amqp.temporary.counts(vhost, { ...context, remainingMs })));

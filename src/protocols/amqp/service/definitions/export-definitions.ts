@@ -1,11 +1,11 @@
 import type { CallContext } from "../../../../base/call-context.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { definitionsJson, lastingObjects } from "../../model/definitions-json.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 import { describeQueues } from "./describe-queues.js";
 import { listObjects } from "./list-objects.js";
 
 /** Returns the stored objects that the caller may describe, in RabbitMQ's format. Users are left out. @throws QuireError VHOST_NOT_FOUND, NOT_READY */
-export async function exportDefinitions(routing: Routing, vhost: string | undefined, context: CallContext): Promise<Record<string, unknown>> {
+export async function exportDefinitions(routing: AmqpRouting, vhost: string | undefined, context: CallContext): Promise<Record<string, unknown>> {
   await routing.amqp.topology.catchUp(context);
   const lists = {
     vhost: listObjects(routing, "vhost", vhost, context),

@@ -2,12 +2,12 @@ import { QuireError } from "../../../../base/errors.js";
 import { AMQP_LEVEL } from "../../../../base/feature-level.js";
 import { newestAccess } from "../../../../server/routing/access.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { amqpNotEnabled } from "../../model/amqp-refusals.js";
 import { type DefinitionsFile, readDefinitions } from "../../model/definitions-file.js";
 import type { ImportEntry } from "../../model/import-entry.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 import { permissionSteps, tagSteps, userSteps } from "./access-steps.js";
 import type { Importing, Step, Subject } from "./import-step.js";
 import { bindingSteps, exchangeSteps, policySteps, queueSteps, vhostSteps } from "./topology-steps.js";
@@ -27,11 +27,11 @@ const STAGES = [vhostSteps, userSteps, tagSteps, permissionSteps, unsupportedSte
  *
  * @throws QuireError INVALID_FIELD, PERMISSION_DENIED and FEATURE_LEVEL_UNSUPPORTED before any change; errors after which a repetition may succeed
  */
-export const importDefinitions = async (routing: Routing, json: unknown, { vhost, dryRun }: ImportOptions, call: SessionCall): Promise<ImportEntry[]> =>
+export const importDefinitions = async (routing: AmqpRouting, json: unknown, { vhost, dryRun }: ImportOptions, call: SessionCall): Promise<ImportEntry[]> =>
   await importFile(routing, readDefinitions(json, vhost), { dryRun }, call);
 
 export async function importFile(
-  routing: Routing,
+  routing: AmqpRouting,
   file: DefinitionsFile,
   { dryRun }: Pick<ImportOptions, "dryRun">,
   call: SessionCall,

@@ -1,7 +1,7 @@
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { DefinitionsFile } from "../../model/definitions-file.js";
 import type { ImportEntry } from "../../model/import-entry.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 
 export type Subject = Pick<ImportEntry, "kind" | "vhost" | "name">;
 
@@ -17,7 +17,7 @@ export interface Step extends Subject {
 }
 
 export interface Importing {
-  readonly routing: Routing;
+  readonly routing: AmqpRouting;
   readonly call: SessionCall;
   readonly file: DefinitionsFile;
   /** Returns the outcome of an object of an earlier stage. Undefined if the definitions lack it. */

@@ -1,11 +1,11 @@
 /** The objects that a caller may describe. A caller that may not describe a virtual host sees none of its objects. */
 import type { Permission } from "../../../../base/access/access.js";
 import type { CallContext } from "../../../../base/call-context.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { onExchange, onQueue, onVhost } from "../../model/amqp-permissions.js";
 import { vhostNotFound } from "../../model/amqp-refusals.js";
 import type { AmqpKind, AmqpSpecs } from "../../model/descriptions.js";
 import type { AmqpQueue } from "../amqp-queue.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 import type { TopologyView } from "../topology-port.js";
 
 export type Listed = Omit<AmqpSpecs, "queue"> & { readonly queue: AmqpQueue };
@@ -33,7 +33,7 @@ const LISTS: { readonly [Kind in AmqpKind]: (topology: TopologyView, vhost: stri
  *
  * @throws QuireError VHOST_NOT_FOUND, also for a virtual host that the caller may not describe
  */
-export function listObjects<Kind extends AmqpKind>({ amqp: { topology } }: Routing, kind: Kind, vhost: string | undefined, viewer: Viewer): Listed[Kind][] {
+export function listObjects<Kind extends AmqpKind>({ amqp: { topology } }: AmqpRouting, kind: Kind, vhost: string | undefined, viewer: Viewer): Listed[Kind][] {
   const isVisible = (name: string): boolean => allows(viewer, () => onVhost("describe", name));
   if (vhost !== undefined && !(topology.hasVhost(vhost) && isVisible(vhost))) throw vhostNotFound(vhost);
   return (vhost === undefined ? topology.vhosts().filter(isVisible) : [vhost]).flatMap((each) => LISTS[kind](topology, each, viewer));

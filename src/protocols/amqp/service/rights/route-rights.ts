@@ -2,17 +2,17 @@
 import { implied, type Permission } from "../../../../base/access/access.js";
 import type { Authors } from "../../../../base/access/authors.js";
 import type { QuireError } from "../../../../base/errors.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { AuthoredRoute, Suspension } from "../../../../server/security/author-rights.js";
 import { onQueue } from "../../model/amqp-permissions.js";
 import { describeObject } from "../../model/amqp-refusals.js";
 import type { AmqpName, AmqpQueueSpec, QueueRules } from "../../model/topology.js";
 import type { AmqpQueue } from "../amqp-queue.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 import type { Link, RouteGuard } from "../topology/router.js";
 import type { Route } from "../topology-port.js";
 import { directsDeadLetters, onTopicOf, toAlternate, toBind, toDeadLetter, toPass, toReach, toUseQueue } from "./route-needs.js";
 
-type Parts = Pick<Routing, "view" | "authorRights">;
+type Parts = Pick<AmqpRouting, "view" | "authorRights">;
 
 interface Verdict {
   /** The authors for which the verdict holds. */
@@ -26,7 +26,7 @@ const keyOf = (link: Link): object => ("source" in link ? link : link.of);
 
 /** Checks bindings and alternate exchanges. Each costs a message one lookup, until the rules change. */
 export class RouteRights implements RouteGuard {
-  readonly #parts: Parts & Pick<Routing, "time" | "suspendedRouteMs">;
+  readonly #parts: Parts & Pick<AmqpRouting, "time" | "suspendedRouteMs">;
   /** For one version of the rules. */
   #verdicts = new WeakMap<Link, Verdict>();
   #version = -1;
@@ -34,7 +34,7 @@ export class RouteRights implements RouteGuard {
   readonly #suspended = new Map<object, { readonly link: Link; readonly sinceMs: number }>();
   #isWatching = false;
 
-  constructor(parts: Parts & Pick<Routing, "time" | "suspendedRouteMs">) {
+  constructor(parts: Parts & Pick<AmqpRouting, "time" | "suspendedRouteMs">) {
     this.#parts = parts;
   }
 

@@ -1,16 +1,16 @@
 import type { Permission } from "../../../../base/access/access.js";
 import type { Authored } from "../../../../base/access/authors.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { AmqpObject } from "../../model/descriptions.js";
 import { fieldOf, stringOf } from "../../model/field-table.js";
 import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 import { toApply } from "./declare-routes.js";
 import { toAlternate, toBind, toDeadLetter } from "./route-needs.js";
 
 const ROUTE_KEYS = ["dead-letter-exchange", "dead-letter-routing-key", ALTERNATE_EXCHANGE];
 
 /** Returns the route that a listed object declares, with the permissions that it needs for every message. */
-export function storedRoute(routing: Routing, { kind, spec }: AmqpObject): (Authored & { needs(): Permission[] }) | undefined {
+export function storedRoute(routing: AmqpRouting, { kind, spec }: AmqpObject): (Authored & { needs(): Permission[] }) | undefined {
   const { amqp } = routing.view;
   switch (kind) {
     case "policy":

@@ -4,10 +4,10 @@ import type { AmqpRequests, PartitionAnswer, PartitionRequest } from "../../../.
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
 import { askPartitions } from "../../../../server/routing/queues/peer-requests.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
 import type { StoredQueueInfo } from "../../model/topology.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 
 const RETRY_MS = 50;
 /** A leader that hangs is asked no longer than this, because another may have taken over. */
@@ -25,14 +25,14 @@ export const isGone = ({ reason }: QuireError): boolean => reason === "GROUP_NOT
 
 /** Sends requests to the leaders of a stored queue, through failovers, and after the changes that this broker has begun earlier. */
 export class QueueLeaders {
-  readonly routing: Routing;
+  readonly routing: AmqpRouting;
   readonly current: () => StoredQueueInfo | undefined;
   /** Describes the queue after its deletion. */
   readonly #first: StoredQueueInfo;
   /** The changes that are under way. Absent while there are none, to keep an idle queue small. */
   #changes: Map<Promise<unknown>, Change> | undefined;
 
-  constructor(routing: Routing, current: () => StoredQueueInfo | undefined, first: StoredQueueInfo) {
+  constructor(routing: AmqpRouting, current: () => StoredQueueInfo | undefined, first: StoredQueueInfo) {
     this.routing = routing;
     this.current = current;
     this.#first = first;

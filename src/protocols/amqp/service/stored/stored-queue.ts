@@ -2,7 +2,6 @@ import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { assert } from "../../../../base/assert.js";
 import type { QuireError } from "../../../../base/errors.js";
 import type { PartitionAnswer } from "../../../../core/broker/queues/queues-port.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { toWork } from "../../../../server/routing/streams/work.js";
 import { writeBacklog } from "../../../../server/routing/streams/write.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
@@ -10,6 +9,7 @@ import { amqpLimits } from "../../model/amqp-limits.js";
 import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
 import type { AmqpQueueSpec, QueueRules, StoredQueueInfo } from "../../model/topology.js";
 import type { AmqpQueue, DeliveryEvents, Getter, Published, QueueConsumer, QueueCounts, Refusals, Subscription } from "../amqp-queue.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 import { topicCall } from "../own-call.js";
 import { publishToTopic, topicRefusal } from "../topic-publish.js";
 import type { QueueDeletion } from "../topology-port.js";
@@ -26,7 +26,7 @@ export class StoredQueue implements AmqpQueue {
   readonly #leaders: QueueLeaders;
 
   /** @param current returns undefined after the deletion */
-  constructor(routing: Routing, current: () => StoredQueueInfo | undefined) {
+  constructor(routing: AmqpRouting, current: () => StoredQueueInfo | undefined) {
     const first = current();
     assert(first !== undefined, "a queue exists when its object is created");
     this.#leaders = new QueueLeaders(routing, current, first);

@@ -1,12 +1,12 @@
 import type { OpenBytePipe } from "../../../../base/byte-pipe.js";
 import type { CallContext } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { temporaryLimits } from "../../model/amqp-limits.js";
 import { describeObject } from "../../model/amqp-refusals.js";
 import type { AmqpMessage } from "../../model/message.js";
 import type { AmqpName, AmqpQueueSpec } from "../../model/topology.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 import { sendDeadLetters } from "../dead-letters/send-dead-letters.js";
 import { type ListedConsumer, ListedConsumers } from "../listed-consumers.js";
 import type { TopologyCall } from "../topology-port.js";
@@ -26,9 +26,9 @@ import type { TemporaryParts } from "./temporary-parts.js";
 import type { BindingWatcher, ExchangeBinding, ReplyAddress, StoredTopology, TemporaryBinding, TemporaryQueues } from "./temporary-port.js";
 
 /** `routing.amqp` need not exist yet. */
-export const createTemporaryQueues = (routing: Routing, stored: StoredTopology): TemporaryQueues => new BrokerTemporaryQueues(routing, stored);
+export const createTemporaryQueues = (routing: AmqpRouting, stored: StoredTopology): TemporaryQueues => new BrokerTemporaryQueues(routing, stored);
 
-function partsOf(routing: Routing, stored: StoredTopology, watchers: ReadonlySet<BindingWatcher>): TemporaryParts {
+function partsOf(routing: AmqpRouting, stored: StoredTopology, watchers: ReadonlySet<BindingWatcher>): TemporaryParts {
   let start: string | undefined;
   return {
     routing,
@@ -60,7 +60,7 @@ class BrokerTemporaryQueues implements TemporaryQueues {
   readonly #guests: Guests;
   readonly #unwatch: (() => void)[];
 
-  constructor(routing: Routing, stored: StoredTopology) {
+  constructor(routing: AmqpRouting, stored: StoredTopology) {
     const { view, clock } = routing;
     this.#parts = partsOf(routing, stored, this.#watchers);
     this.#own = new OwnQueues(this.#parts);

@@ -2,8 +2,8 @@ import { type CallContext, countdown, ownCall } from "../../../../base/call-cont
 import { QuireError } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
 import { toRefusal } from "../../../../server/routing/peer-outcome.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { ExchangeInfo } from "../../model/topology.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 import type { Binding } from "./binding-index.js";
 import type { Router } from "./router.js";
 import type { StoredChanges } from "./stored-changes.js";
@@ -32,11 +32,11 @@ interface AutoDeleteParts {
  * has removed the binding deletes the exchange before it answers. The others do so later, in case that broker has failed.
  */
 export class AutoDelete {
-  readonly #routing: Routing;
+  readonly #routing: AmqpRouting;
   readonly #parts: AutoDeleteParts;
   readonly #unused = new Map<number, Unused>();
 
-  constructor(routing: Routing, parts: AutoDeleteParts) {
+  constructor(routing: AmqpRouting, parts: AutoDeleteParts) {
     this.#routing = routing;
     this.#parts = parts;
   }

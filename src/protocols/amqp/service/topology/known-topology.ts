@@ -1,10 +1,10 @@
 import type { CallContext } from "../../../../base/call-context.js";
 import { toRefusal } from "../../../../server/routing/peer-outcome.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { AmqpMessage } from "../../model/message.js";
 import type { AmqpName, BindingSpec, ExchangeInfo, PolicySpec, QueueType, StoredQueueInfo } from "../../model/topology.js";
 import type { AmqpChange, AmqpView } from "../../state/amqp-info.js";
 import type { AmqpQueue } from "../amqp-queue.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 import { RouteRights } from "../rights/route-rights.js";
 import { StoredQueue } from "../stored/stored-queue.js";
 import { StreamQueue } from "../stream-queue.js";
@@ -17,7 +17,7 @@ import { StoredChanges } from "./stored-changes.js";
 
 /** Joins the stored objects and the temporary queues, and keeps the router up to date with both. */
 export class KnownTopology implements TopologyView {
-  readonly routing: Routing;
+  readonly routing: AmqpRouting;
   readonly temporary: TemporaryQueues;
   readonly router: Router;
   readonly changes: StoredChanges;
@@ -27,7 +27,7 @@ export class KnownTopology implements TopologyView {
   /** The stored queues that were used on this broker, by id. */
   readonly #queues = new Map<number, { readonly queue: AmqpQueue; readonly current: () => StoredQueueInfo | undefined }>();
 
-  constructor(routing: Routing, temporary: TemporaryQueues) {
+  constructor(routing: AmqpRouting, temporary: TemporaryQueues) {
     this.routing = routing;
     this.temporary = temporary;
     this.#stored = routing.view.amqp;

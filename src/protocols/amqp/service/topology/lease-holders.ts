@@ -1,16 +1,16 @@
 import type { NodeId } from "../../../../base/ids.js";
 import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
-import type { Routing } from "../../../../server/routing/routing.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 
 /** The controller's record of each `MetadataLease`. With it, a change waits for a broker that is cut off, and not for one that has been down for long. */
 export class LeaseHolders {
-  readonly #routing: Routing;
+  readonly #routing: AmqpRouting;
   #term = 0;
   /** A time after this controller's election. Its predecessors have granted their leases before. */
   #sinceMs = 0;
   readonly #grantedMs = new Map<NodeId, number>();
 
-  constructor(routing: Routing) {
+  constructor(routing: AmqpRouting) {
     this.#routing = routing;
   }
 

@@ -6,7 +6,7 @@ import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js"
 import { awaitView } from "../../../../server/routing/await-view.js";
 import { askController } from "../../../../server/routing/operations/ask-controller.js";
 import { toRefusal } from "../../../../server/routing/peer-outcome.js";
-import type { Routing } from "../../../../server/routing/routing.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 
 /** Shorter than the time for which a change waits for a broker. The difference allows for clocks that run at different rates. */
 const LEASE_MS = 0.9 * BROKER_WAIT_MS_MAX;
@@ -32,7 +32,7 @@ interface Answer {
  * misses no confirmed change for that long. The lease is renewed ahead of time, but only while it is used.
  */
 export class MetadataLease {
-  readonly #routing: Routing;
+  readonly #routing: AmqpRouting;
   #untilMs = Number.NEGATIVE_INFINITY;
   /** Below feature level 10, changes do not wait for a broker that is cut off, so the lease ends when this broker loses its controller. */
   #controller: NodeId | undefined;
@@ -44,7 +44,7 @@ export class MetadataLease {
   /** The last failure of `catchUpToConfirm`. */
   #refusal: { readonly error: QuireError; readonly untilMs: number } | undefined;
 
-  constructor(routing: Routing) {
+  constructor(routing: AmqpRouting) {
     this.#routing = routing;
   }
 

@@ -7,8 +7,8 @@ import { awaitBrokers, BROKER_WAIT_MS_MAX } from "../../../../server/routing/awa
 import { awaitView } from "../../../../server/routing/await-view.js";
 import { askController } from "../../../../server/routing/operations/ask-controller.js";
 import { toRefusal } from "../../../../server/routing/peer-outcome.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.js";
+import type { AmqpRouting } from "../amqp-routing.js";
 
 /** The maximum time for all attempts together, unless the caller's deadline is earlier. */
 const RETRY_MS_MAX = 30_000;
@@ -18,7 +18,7 @@ const DELAYS = { retryDelayMsMin: 10, retryDelayMsMax: 320 };
 
 /** Repeats an idempotent attempt after the errors for which `mayPass` holds. */
 export async function retrying<Result>(
-  routing: Routing,
+  routing: AmqpRouting,
   { signal, remainingMs }: CallContext,
   mayPass: (error: QuireError) => boolean,
   attempt: () => Promise<Result>,
@@ -39,11 +39,11 @@ const isFailover = ({ retry, reason }: QuireError): boolean => retry !== "never"
 
 /** Changes the stored objects through the controller, also across its failover. */
 export class StoredChanges {
-  readonly #routing: Routing;
+  readonly #routing: AmqpRouting;
   /** The newest version for which this broker has waited, or is waiting, at the others. */
   #spread = { version: 0, done: Promise.resolve() };
 
-  constructor(routing: Routing) {
+  constructor(routing: AmqpRouting) {
     this.#routing = routing;
   }
 

@@ -2,7 +2,6 @@ import type { ReplicaSetId } from "../../../../base/ids.js";
 import { limits } from "../../../../base/limits.js";
 import { metadataNotRead } from "../../../../base/refusals.js";
 import { findState } from "../../../../core/broker/partition/partition-state.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { MqttClient, MqttSelection, MqttSharedGroup, MqttSharedGroupDetail, MqttSubscription, MqttTotals } from "../../model/descriptions.js";
 import type { DropReason, MqttReport } from "../../model/losses.js";
 import { CoordinatorState } from "../../state/sessions/coordinator-state.js";
@@ -10,6 +9,7 @@ import type { ConnectionId, Will } from "../../state/sessions/steps.js";
 import { Tables } from "../../state/sessions/tables.js";
 import { brokerOfHost } from "../coordinator/hosts.js";
 import { partitionAt } from "../feed/source-ranges.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import { Census, type Sums, totalsOf } from "./census.js";
 import { clientOf, filtersOf, groupOf, ifSelected, isStored } from "./describe.js";
 import { type Page, type PageQuery, scanPage } from "./pages.js";
@@ -32,11 +32,11 @@ const keyOf = ({ clientId }: MqttClient): string => clientId;
 
 /** Describes this broker's coordinators and connections. The requests and answers of `MqttOperator`'s calls are part of the protocol between brokers. */
 export class LocalState {
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #stored = new WeakMap<Tables, Census>();
   readonly #hosted: Census;
 
-  constructor(routing: Routing) {
+  constructor(routing: MqttRouting) {
     this.#routing = routing;
     this.#hosted = new Census(routing.clock, function* () {
       for (const session of routing.mqtt.sessions.all()) yield session.isStored ? {} : session.describe();

@@ -3,7 +3,6 @@ import { MQTT_LEVEL } from "../../../../base/feature-level.js";
 import type { NodeId, ReplicaSetId } from "../../../../base/ids.js";
 import { shortened, shown } from "../../../../base/shown.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { checkReady } from "../../../../server/routing/topics.js";
 import type { MqttClient, MqttGaps, MqttSharedGroup, MqttSharedGroupDetail, MqttSummary } from "../../model/descriptions.js";
 import type { StoredMessage } from "../../model/message.js";
@@ -16,6 +15,7 @@ import { expected } from "../retrying.js";
 import { totalsOf } from "./census.js";
 import { type HostedDetail, type ListQuery, LocalState, type StoredDetail } from "./local-state.js";
 import { mergePages, type Page } from "./pages.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 
 interface ClientDetail extends HostedDetail {
   readonly will: StoredMessage | undefined;
@@ -47,10 +47,10 @@ const unanswered = (thrown: unknown): undefined => void expected(thrown);
 /** Answers operators for the whole cluster. Coordinators describe the stored sessions, and hosts the others. No method creates anything. */
 export class MqttOperator {
   readonly local: LocalState;
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #ask: ReturnType<typeof defineCalls>;
 
-  constructor(routing: Routing, calls: LineCalls) {
+  constructor(routing: MqttRouting, calls: LineCalls) {
     this.#routing = routing;
     this.local = new LocalState(routing);
     this.#ask = defineCalls(calls, this.local);

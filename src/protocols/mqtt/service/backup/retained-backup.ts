@@ -7,18 +7,18 @@ import type { Range } from "../../../../base/records/copied-batch.js";
 import { bytesBesideValue } from "../../../../core/broker/formats/record-codec.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import { fetch } from "../../../../server/routing/fetch.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
 import type { StoredMessage } from "../../model/message.js";
 import { messageOfRecord, recordOfMessage } from "../../model/message-record.js";
 import type { Source } from "../mappings-port.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import { RESTORED_MS } from "../retained/retained-calls.js";
 
 const PAGE_MESSAGES = 2_000;
 const RESTORED_MESSAGES_MAX = 50_000;
 const READ_BYTES = 512 * KIB;
 
-export async function exportRetained(routing: Routing, at: TopicPartition, after: string) {
+export async function exportRetained(routing: MqttRouting, at: TopicPartition, after: string) {
   const source = await sourceAt(routing, at);
   const page = source && (await routing.mqtt.retained.pageOfAll(source, after, PAGE_MESSAGES));
   const records = (page?.messages ?? []).map((message) =>
@@ -28,7 +28,7 @@ export async function exportRetained(routing: Routing, at: TopicPartition, after
 }
 
 /** Returns the number of messages whose names are mapped to other topics. @throws QuireError CORRUPT_BATCH, INVALID_FIELD */
-export async function restoreRetained(routing: Routing, at: TopicPartition, records: Buffer): Promise<number> {
+export async function restoreRetained(routing: MqttRouting, at: TopicPartition, records: Buffer): Promise<number> {
   const messages: StoredMessage[] = [];
   let decodedBytes = 0;
   for (const cursor = new RecordsCursor(records); cursor.nextWithin(limits.largeBatchBytes); ) {
@@ -47,7 +47,7 @@ interface Replay extends Range {
 }
 
 /** Applies the retained messages and deletions among the first records of a range, and returns the offset after these records. */
-export async function replayRetained(routing: Routing, at: TopicPartition, { from, to, onlyOffsets }: Replay, context: CallContext): Promise<number> {
+export async function replayRetained(routing: MqttRouting, at: TopicPartition, { from, to, onlyOffsets }: Replay, context: CallContext): Promise<number> {
   const { ranges, cache } = routing.mqtt;
   const source = await sourceAt(routing, at);
   if (source === undefined) return to;
@@ -76,13 +76,13 @@ export async function replayRetained(routing: Routing, at: TopicPartition, { fro
 }
 
 /** A writer of one topic must not set the names of another. Returns the number of such names. */
-async function putOwn({ mqtt }: Routing, { topic }: TopicPartition, messages: readonly StoredMessage[]): Promise<number> {
+async function putOwn({ mqtt }: MqttRouting, { topic }: TopicPartition, messages: readonly StoredMessage[]): Promise<number> {
   const own = messages.filter(({ name }) => mqtt.mappings.homeOf(name, Buffer.from(name))?.topic === topic);
   if (own.length > 0) await mqtt.retained.put(own, RESTORED_MS);
   return messages.length - own.length;
 }
 
-async function sourceAt({ mqtt: { mappings } }: Routing, at: TopicPartition): Promise<Source | undefined> {
+async function sourceAt({ mqtt: { mappings } }: MqttRouting, at: TopicPartition): Promise<Source | undefined> {
   await mappings.catchUp();
   return mappings.sources().find(({ topic, partition }) => topic === at.topic && partition === at.partition);
 }

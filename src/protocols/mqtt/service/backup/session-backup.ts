@@ -6,13 +6,13 @@ import { topicNotFound } from "../../../../base/refusals.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import { abortable } from "../../../../base/waiting.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { exportRows, persistentIn, persistentSessionsIn } from "../../state/sessions/backup/export-rows.js";
 import type { RestoredPartition, RestoreStep } from "../../state/sessions/backup/restore-steps.js";
 import { type RowOf, savedLimits } from "../../state/sessions/backup/saved-rows.js";
 import type { Refusal } from "../../state/sessions/steps.js";
 import type { Tables } from "../../state/sessions/tables.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 
 /** backup.proto describes the fields of these three types. */
 interface SessionPage {
@@ -44,14 +44,14 @@ const SOURCES_AT_A_TIME = 16;
 
 /** Exports and restores the sessions of coordinators, which are named by their numbers. src/tools/backup/README.md has the design. All methods throw `QuireError`. */
 export class SessionBackup {
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   /** At most one for each coordinator. An image stays valid after this broker's term. */
   readonly #images = new Map<ReplicaSetId, { readonly image: Image; readonly timer: Timer }>();
   readonly #askPage: LeaderCall<string, SessionPage>;
   readonly #askUse: LeaderCall<null, CoordinatorUse>;
   readonly #askStep: LeaderCall<RestoreStep, number>;
 
-  constructor(routing: Routing, calls: LeaderCalls) {
+  constructor(routing: MqttRouting, calls: LeaderCalls) {
     this.#routing = routing;
     this.#askPage = calls.define("backup-page", (id, token) => this.#page(id, token));
     this.#askUse = calls.define("backup-use", async (id) => {

@@ -1,9 +1,9 @@
 import { setMaxListeners } from "node:events";
 import { QuireError } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { CoordinatorState } from "../../state/sessions/coordinator-state.js";
 import type { Tables } from "../../state/sessions/tables.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import type { RequestParts } from "./host-requests.js";
 import { Hosts } from "./hosts.js";
 import { Housekeeping } from "./housekeeping.js";
@@ -17,7 +17,7 @@ const POSITIONS_TICKS = 2_000 / TICK_MS;
 
 /** One partition of `$mqtt` while this broker leads it. It ends with the term or a failed entry, and its successor begins from the state alone. */
 export class Coordinator implements RequestParts {
-  readonly routing: Routing;
+  readonly routing: MqttRouting;
   readonly tables: Tables;
   readonly writer: StepWriter;
   readonly hosts: Hosts;
@@ -30,7 +30,7 @@ export class Coordinator implements RequestParts {
   readonly #unwatch: () => void;
   #ticks = 0;
 
-  constructor(routing: Routing, replica: StepLog["replica"], state: CoordinatorState) {
+  constructor(routing: MqttRouting, replica: StepLog["replica"], state: CoordinatorState) {
     setMaxListeners(0, this.signal);
     this.routing = routing;
     this.tables = state.tables;

@@ -3,12 +3,12 @@ import { onAbort } from "../../../../base/on-abort.js";
 import { metadataNotRead } from "../../../../base/refusals.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import { findState, type PartitionState } from "../../../../core/broker/partition/partition-state.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { CoordinatorState } from "../../state/sessions/coordinator-state.js";
 import type { Membership } from "../../state/sessions/steps.js";
 import { SESSIONS_LINE } from "../coordinator-notes.js";
 import { partitionAt } from "../feed/source-ranges.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import type { Lines } from "../pipes/lines.js";
 import { Coordinator } from "./coordinator.js";
 import { HostRequests } from "./host-requests.js";
@@ -18,11 +18,11 @@ import { TICK_MS } from "./leadership.js";
 export class Coordinators {
   /** Returns the memberships whose sessions have ended or unsubscribed. */
   readonly askEnded: LeaderCall<readonly Membership[], readonly Membership[]>;
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #led = new Map<ReplicaSetId, Coordinator>();
   readonly #unwatch: () => void;
 
-  constructor(routing: Routing, lines: Lines, calls: LeaderCalls) {
+  constructor(routing: MqttRouting, lines: Lines, calls: LeaderCalls) {
     this.#routing = routing;
     // A new leader starts without a request, because backlogs, wills and expiry need no client.
     this.#unwatch = routing.view.watch(() => this.#refresh());

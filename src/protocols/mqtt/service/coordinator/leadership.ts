@@ -1,10 +1,10 @@
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { Tables } from "../../state/sessions/tables.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import type { StepWriter } from "./step-writer.js";
 
 /** What the parts of a coordinator share. They only read the tables, and change them through the writer. */
 export interface Leadership {
-  readonly routing: Routing;
+  readonly routing: MqttRouting;
   readonly tables: Tables;
   readonly writer: StepWriter;
   /** Aborted when the coordinator ends. */

@@ -5,9 +5,9 @@ import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { abortable } from "../../../../base/waiting.js";
 import type { ServedPartition } from "../../../../core/broker/partition/served-partitions.js";
 import { encodeSteps } from "../../../../core/broker/transactions/steps-codec.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { CoordinatorState } from "../../state/sessions/coordinator-state.js";
 import type { Refusal, Step } from "../../state/sessions/steps.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 
 /** The approximate maximum size of an entry. */
 const ENTRY_CHARS = 256 * KIB;
@@ -31,7 +31,7 @@ export interface StepLog {
  * gap would lose matches, or reorder the messages of a client.
  */
 export class StepWriter {
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #log: StepLog;
   readonly #term: number;
   readonly #waiting = new Fifo<{ readonly json: string; readonly applied: Applied | undefined }>();
@@ -41,7 +41,7 @@ export class StepWriter {
   #isSealed = false;
   #lingering: Timer | undefined;
 
-  constructor(routing: Routing, log: StepLog) {
+  constructor(routing: MqttRouting, log: StepLog) {
     this.#routing = routing;
     this.#log = log;
     this.#term = log.replica.term;

@@ -9,12 +9,12 @@ import { Compression, type RecordBatchHeader } from "../../../../base/records/re
 import { servedBytesMaxOf } from "../../../../base/topics/size-limits.js";
 import { decodeExpiries } from "../../../../core/broker/formats/job-expiries.js";
 import { type FetchedBatch, fetch } from "../../../../server/routing/fetch.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
 import type { StoredMessage } from "../../model/message.js";
 import { messageOfRecord } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { Place } from "../../state/sessions/steps.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import { expected, retrying } from "../retrying.js";
 import { newestPartitionAt, partitionAt } from "./source-ranges.js";
 
@@ -43,7 +43,7 @@ const READ_MS_MAX = 3_000;
 
 /** Decodes each batch once for all subscribers and coordinators of a broker, and reads the records of backlogs. */
 export class MessageCache {
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #byOffset = new Map<ReplicaSetId, InFlightMap<number, DecodedBatch>>();
   readonly #batches = new Fifo<DecodedBatch>();
   readonly #decoding = new InFlightMap<string, Promise<DecodedBatch>>();
@@ -52,7 +52,7 @@ export class MessageCache {
   readonly #readsOfSource = new Map<ReplicaSetId, Slots>();
   #bytes = 0;
 
-  constructor(routing: Routing) {
+  constructor(routing: MqttRouting) {
     this.#routing = routing;
   }
 

@@ -1,7 +1,6 @@
 import { QuireError } from "../../../../base/errors.js";
 import { offset, type ReplicaSetId } from "../../../../base/ids.js";
 import { KIB } from "../../../../base/limits.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { FollowedBatches } from "../../../../server/routing/streams/follow/feed-reader.js";
 import { follow } from "../../../../server/routing/streams/follow.js";
 import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
@@ -9,6 +8,7 @@ import type { StoredMessage } from "../../model/message.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { Cut } from "../../state/sessions/steps.js";
 import type { Source } from "../mappings-port.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import { expected, retrying } from "../retrying.js";
 import type { DecodedBatch } from "./message-cache.js";
 
@@ -29,7 +29,7 @@ const CLOSED = new QuireError("CANCELLED", "the feed is closed");
 /** Reads the messages of all sources, in the order of each. Between two turns of the event loop, exactly those before `positions` have been visited. */
 export class MessageFeed {
   readonly positions: Map<ReplicaSetId, number>;
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #receiver: FeedReceiver;
   readonly #reading = new Map<ReplicaSetId, AbortController>();
   readonly #waiters = new Map<(error?: QuireError) => void, Cut>();
@@ -39,7 +39,7 @@ export class MessageFeed {
   #sources: readonly Source[] = [];
 
   /** Without `positions`, the present sources begin at their ends. Any other source is new, and begins at its first offset. */
-  constructor(routing: Routing, receiver: FeedReceiver, positions?: ReadonlyMap<ReplicaSetId, number>, waived: Cut = []) {
+  constructor(routing: MqttRouting, receiver: FeedReceiver, positions?: ReadonlyMap<ReplicaSetId, number>, waived: Cut = []) {
     this.#routing = routing;
     this.#receiver = receiver;
     this.#waived = new Map(waived);

@@ -2,29 +2,29 @@ import type { ReplicaSetId } from "../../../../base/ids.js";
 import { metadataNotRead } from "../../../../base/refusals.js";
 import type { OffsetRange } from "../../../../core/broker/data-plane-port.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { Cut } from "../../state/sessions/steps.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 
-export function partitionAt({ view }: Routing, id: ReplicaSetId): TopicPartition | undefined {
+export function partitionAt({ view }: MqttRouting, id: ReplicaSetId): TopicPartition | undefined {
   const found = view.partitionOf(id);
   return found && { topic: found.topic.name, partition: found.partition.partition };
 }
 
 /** Returns undefined only if the partition is deleted. This broker's view may lack a new one. @throws QuireError */
-export async function newestPartitionAt(routing: Routing, id: ReplicaSetId): Promise<TopicPartition | undefined> {
+export async function newestPartitionAt(routing: MqttRouting, id: ReplicaSetId): Promise<TopicPartition | undefined> {
   if (partitionAt(routing, id) === undefined) await routing.mqtt.mappings.catchUp();
   return partitionAt(routing, id);
 }
 
 /** Asks the leaders of sources for their offsets. An answer includes every message that was acknowledged before the question. */
 export class SourceRanges {
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #ask: LeaderCall<null, OffsetRange>;
   /** Questions that arrive during a request share the next one. */
   readonly #requests = new Map<ReplicaSetId, { readonly running: Promise<OffsetRange>; next?: Promise<OffsetRange> }>();
 
-  constructor(routing: Routing, calls: LeaderCalls) {
+  constructor(routing: MqttRouting, calls: LeaderCalls) {
     this.#routing = routing;
     this.#ask = calls.define("range", async (id) => {
       const at = partitionAt(routing, id);

@@ -5,13 +5,13 @@ import type { ReplicaSetId } from "../../../../base/ids.js";
 import { onAbort } from "../../../../base/on-abort.js";
 import type { Timer } from "../../../../base/ports.js";
 import { fromOutcome } from "../../../../server/routing/peer-outcome.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { HostRequest } from "../../state/sessions/steps.js";
 import { type AnswerTo, type CoordinatorNote, type Given, type HostNote, SESSIONS_LINE } from "../coordinator-notes.js";
 import type { Line } from "../pipes/pipe.js";
 import { pauseAfter } from "../retrying.js";
 import { evictionError } from "../session-refusals.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 
 export interface ConnectionHandler {
   /** Repeats all in-flight messages or shared deliveries after a change of the coordinator. */
@@ -29,7 +29,7 @@ type Arrival = HostRequest & { readonly kind: "connect" | "join" };
 
 /** The connections of this host at one coordinator. Requests are repeated in their order until a leader has answered them. */
 export class CoordinatorLine {
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #partition: ReplicaSetId;
   readonly #host: string;
   readonly #byConnection = new Map<number, ConnectionHandler>();
@@ -41,7 +41,7 @@ export class CoordinatorLine {
   /** Runs while the line is needed and not welcomed. */
   #outage: Timer | undefined;
 
-  constructor(routing: Routing, partition: ReplicaSetId, host: string) {
+  constructor(routing: MqttRouting, partition: ReplicaSetId, host: string) {
     this.#routing = routing;
     this.#partition = partition;
     this.#host = host;

@@ -1,12 +1,12 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Timer } from "../../../../base/ports.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { FilterTree } from "../../model/filter-tree.js";
 import type { StoredMessage } from "../../model/message.js";
 import type { Grant } from "../../model/subscription.js";
 import type { Cut } from "../../state/sessions/steps.js";
 import { type FeedReceiver, MessageFeed } from "../feed/message-feed.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 
 export interface LiveSubscriber {
   /** Called once for each message, with the grants of all matching subscriptions. */
@@ -17,12 +17,12 @@ type Subscribers = Map<LiveSubscriber, readonly Grant[]>;
 
 /** Matches each message once against the subscriptions of all connections of this broker. Without subscriptions, it reads nothing. */
 export class FanOut implements FeedReceiver {
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #tree = new FilterTree<Subscribers>();
   #feed: MessageFeed | undefined;
   #cutting = 0;
 
-  constructor(routing: Routing) {
+  constructor(routing: MqttRouting) {
     this.#routing = routing;
   }
 

@@ -4,13 +4,13 @@ import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Counter } from "../../../../base/ports.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import { ensureInternalTopic } from "../../../../server/routing/internal-topics.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { NameAccess } from "../../../../server/security/name-access.js";
 import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { ConnectionId, Will } from "../../state/sessions/steps.js";
 import { type Connected, coordinatorOf, pendingPublishOf } from "../coordinator-notes.js";
 import { nameRefusal, preparedHome, sizeRefusal, tooLarge } from "../message-checks.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import { retrying } from "../retrying.js";
 import type { Session, SessionClient, SessionRequest, Sessions } from "../session-port.js";
 import { CoordinatorLine } from "./coordinator-line.js";
@@ -22,7 +22,7 @@ import { Stalls } from "./stalls.js";
 
 /** The sessions whose connections are on this broker. */
 export class Host implements Sessions, HostParts {
-  readonly routing: Routing;
+  readonly routing: MqttRouting;
   readonly fanOut: FanOut;
   readonly lanes: PublishLanes;
   readonly stalls = new Stalls();
@@ -33,7 +33,7 @@ export class Host implements Sessions, HostParts {
   #shortenedDeliveries: Counter | undefined;
   #preparing: Promise<void> | undefined;
 
-  constructor(routing: Routing) {
+  constructor(routing: MqttRouting) {
     this.routing = routing;
     this.fanOut = new FanOut(routing);
     this.lanes = new PublishLanes(routing);

@@ -4,12 +4,12 @@ import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Timer } from "../../../../base/ports.js";
 import type { JobOptions } from "../../../../base/queues/job-options.js";
 import { sizeLimitsFor } from "../../../../server/routing/encode-batch.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
 import { write } from "../../../../server/routing/streams/write.js";
 import type { MessageRecord } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { Source } from "../mappings-port.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import { expected } from "../retrying.js";
 
 export interface LaneRecord {
@@ -29,11 +29,11 @@ const PURGE_MS = 100;
 
 /** Collects the messages of all connections into one `write` at a time for each source, which costs far less than a `write` for each message. */
 export class PublishLanes {
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #lanes = new Map<ReplicaSetId, Fifo<LaneRecord>>();
   #purging: Timer | undefined;
 
-  constructor(routing: Routing) {
+  constructor(routing: MqttRouting) {
     this.#routing = routing;
   }
 

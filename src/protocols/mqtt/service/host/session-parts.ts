@@ -1,8 +1,8 @@
 import type { QuireError } from "../../../../base/errors.js";
 import type { Counter } from "../../../../base/ports.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { NameAccess } from "../../../../server/security/name-access.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import type { SessionClient } from "../session-port.js";
 import type { CoordinatorLine } from "./coordinator-line.js";
 import type { FanOut } from "./fan-out.js";
@@ -11,7 +11,7 @@ import type { Stalls } from "./stalls.js";
 
 /** What the connections of a broker share. */
 export interface HostParts {
-  readonly routing: Routing;
+  readonly routing: MqttRouting;
   readonly fanOut: FanOut;
   readonly lanes: PublishLanes;
   readonly stalls: Stalls;

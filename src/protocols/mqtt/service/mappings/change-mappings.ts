@@ -8,14 +8,14 @@ import { topicNotFound } from "../../../../base/refusals.js";
 import { abortable } from "../../../../base/waiting.js";
 import { awaitBrokers } from "../../../../server/routing/await-brokers.js";
 import { askController } from "../../../../server/routing/operations/ask-controller.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { checkReady } from "../../../../server/routing/topics.js";
 import { type ChangedMappings, checkMappingFilters, DEFAULT_MQTT_TOPIC, type MappingTable } from "../../model/mapping.js";
 import type { MappingsChange } from "../../state/mappings/mqtt-info.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import { expected } from "../retrying.js";
 import { newSources } from "./new-sources.js";
 
-export async function listMappings({ view, mqtt }: Routing): Promise<MappingTable> {
+export async function listMappings({ view, mqtt }: MqttRouting): Promise<MappingTable> {
   checkReady(view);
   if (view.featureLevel >= MQTT_LEVEL) await mqtt.mappings.catchUp();
   const { version, mappings, defaultPartitions } = view.mqtt;
@@ -23,7 +23,7 @@ export async function listMappings({ view, mqtt }: Routing): Promise<MappingTabl
 }
 
 /** Resolves when the connected brokers use the new mappings. @throws QuireError INVALID_NAME, and the errors of `MqttAdmin.changeMqtt` */
-export async function setMappings(routing: Routing, change: MappingsChange, context: CallContext): Promise<ChangedMappings> {
+export async function setMappings(routing: MqttRouting, change: MappingsChange, context: CallContext): Promise<ChangedMappings> {
   const { view, mqtt } = routing;
   const topics = change.mappings.map(({ topic }) => topic);
   checkMappingFilters(change.mappings.map(({ filter }) => filter));
@@ -45,7 +45,7 @@ export async function setMappings(routing: Routing, change: MappingsChange, cont
 }
 
 /** The change is committed, so a move that takes too long is no error. */
-async function haveRetainedMoved({ clock, mqtt }: Routing, context: CallContext): Promise<boolean> {
+async function haveRetainedMoved({ clock, mqtt }: MqttRouting, context: CallContext): Promise<boolean> {
   const waiting = new AbortController();
   const end = (): void => waiting.abort(new QuireError("DEADLINE", "retained messages are still moving"));
   const timer = clock.after(context.remainingMs() * 0.5, end);

@@ -1,18 +1,18 @@
 import { pause } from "../../../../base/waiting.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { mappingLimits } from "../../model/mapping.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import { expected } from "../retrying.js";
 
 const CHECK_MS = 60_000;
 
 /** Lets the controller forget former mappings, so that feeds stop reading their topics. It has no timer while there are none. */
 export class FormerExpiry {
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #stopping = new AbortController();
   readonly #unwatch: () => void;
   #isRunning = false;
 
-  constructor(routing: Routing) {
+  constructor(routing: MqttRouting) {
     this.#routing = routing;
     this.#unwatch = routing.view.watch(() => this.#wake());
     this.#wake();

@@ -3,11 +3,11 @@ import { QuireError } from "../../../../base/errors.js";
 import { metadataBehind, metadataNotRead } from "../../../../base/refusals.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
 import { askController } from "../../../../server/routing/operations/ask-controller.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { checkReady, createTopic } from "../../../../server/routing/topics.js";
 import { checkMqttEnabled } from "../../model/check-mqtt-enabled.js";
 import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.js";
 import type { Mappings, Source } from "../mappings-port.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import { MappingIndex } from "./mapping-index.js";
 import { newSources } from "./new-sources.js";
 
@@ -18,7 +18,7 @@ const APPLIED_CHECK_MS = 20;
 
 /** The mappings as this broker's cluster view shows them. */
 export class LocalMappings implements Mappings {
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   #index: MappingIndex | undefined;
   #viewVersion = 0;
   /** Set while this broker knows no controller. */
@@ -27,7 +27,7 @@ export class LocalMappings implements Mappings {
   #catchingUp: Promise<unknown> = Promise.resolve();
   #nextCatchUp: Promise<void> | undefined;
 
-  constructor(routing: Routing) {
+  constructor(routing: MqttRouting) {
     const { view, clock } = routing;
     this.#routing = routing;
     view.watch(() => (this.#aloneSinceMs = view.controller === undefined ? (this.#aloneSinceMs ?? clock.monotonicMs()) : undefined));

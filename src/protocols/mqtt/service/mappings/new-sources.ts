@@ -1,11 +1,11 @@
 import type { CallContext } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
 import { listOffsets } from "../../../../server/routing/list-offsets.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { SourceTopic } from "../../state/mappings/mqtt-info.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 
 /** Returns the present ends of those named topics that exist and are no sources yet. @throws QuireError if a leader does not answer */
-export function newSources(routing: Routing, names: readonly string[], context: CallContext): Promise<SourceTopic[]> {
+export function newSources(routing: MqttRouting, names: readonly string[], context: CallContext): Promise<SourceTopic[]> {
   const { view } = routing;
   const topics = [...new Set(names)].filter((name) => !view.mqtt.topics.some(({ topic }) => topic === name)).flatMap((name) => view.topic(name) ?? []);
   return Promise.all(

@@ -1,21 +1,21 @@
 import { countdown } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { NodeId } from "../../../../base/ids.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { isMissing } from "../../../../server/routing/topic-lookup.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import { expected, retrying } from "../retrying.js";
 import type { Lines } from "./lines.js";
 import type { Line, LineEvents } from "./pipe.js";
 
 /** A call is a line whose greeting is the request, and whose only value is the answer. */
 export class LineCalls implements LeaderCalls {
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #lines: Lines;
   readonly #stopped: AbortSignal;
 
-  constructor(routing: Routing, lines: Lines, stopped: AbortSignal) {
+  constructor(routing: MqttRouting, lines: Lines, stopped: AbortSignal) {
     this.#routing = routing;
     this.#lines = lines;
     this.#stopped = stopped;

@@ -4,7 +4,7 @@ import type { NodeId, ReplicaSetId } from "../../../../base/ids.js";
 import type { Timer } from "../../../../base/ports.js";
 import { leaderUnknown, notConnected } from "../../../../base/refusals.js";
 import { otherBroker } from "../../../../server/routing/remote-broker.js";
-import type { Routing } from "../../../../server/routing/routing.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import { type AcceptLine, type Line, type LineEvents, Pipe } from "./pipe.js";
 
 /** Must not use the line before it has returned. @throws QuireError to refuse the line */
@@ -14,13 +14,13 @@ export const brokerStops = (): QuireError => new QuireError("SHUTTING_DOWN", "th
 
 /** Opens lines to the leaders of partitions, and accepts those of other brokers. All lines to one broker share a pipe. */
 export class Lines {
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #servers = new Map<string, ServeLine>();
   readonly #dialled = new Map<NodeId, Pipe>();
   readonly #accepted = new Set<Pipe>();
   #isClosed = false;
 
-  constructor(routing: Routing) {
+  constructor(routing: MqttRouting) {
     this.#routing = routing;
   }
 

@@ -1,14 +1,14 @@
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { Source } from "../mappings-port.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import type { RetainedCalls } from "./retained-calls.js";
 
 /** Remembers which sources have handed over their messages since the mappings last changed, so that a broker asks each of them once. */
 export class Arrivals {
-  readonly #view: Routing["view"];
+  readonly #view: MqttRouting["view"];
   readonly #calls: RetainedCalls;
   readonly #known = new WeakMap<Source, { readonly version: number; outcome: true | Promise<boolean> }>();
 
-  constructor(view: Routing["view"], calls: RetainedCalls) {
+  constructor(view: MqttRouting["view"], calls: RetainedCalls) {
     this.#view = view;
     this.#calls = calls;
   }

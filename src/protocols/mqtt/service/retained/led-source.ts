@@ -3,7 +3,6 @@ import type { Timer } from "../../../../base/ports.js";
 import { confirm } from "../../../../core/broker/partition/confirm-read.js";
 import { readableOffset } from "../../../../core/broker/readable-range.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { CountDropped } from "../../model/losses.js";
 import { findRows, type NameRange } from "../../state/retained/find-rows.js";
 import { Indexer } from "../../state/retained/indexer.js";
@@ -13,6 +12,7 @@ import { retainedLimits } from "../../state/retained/retained-limits.js";
 import { RetainedStore } from "../../state/retained/retained-store.js";
 import { Sweeper } from "../../state/retained/sweeper.js";
 import type { Mappings, Source } from "../mappings-port.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import { expected } from "../retrying.js";
 import type { Arrivals } from "./arrivals.js";
 import { inSteps, Mover } from "./mover.js";
@@ -29,7 +29,7 @@ import {
 } from "./retained-calls.js";
 
 export interface RetainedParts {
-  readonly routing: Routing;
+  readonly routing: MqttRouting;
   readonly mappings: Mappings;
   readonly calls: RetainedCalls;
   readonly arrivals: Arrivals;

@@ -5,7 +5,6 @@ import { limits } from "../../../../base/limits.js";
 import { shown } from "../../../../base/shown.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { CountDropped } from "../../model/losses.js";
 import type { StoredMessage } from "../../model/message.js";
 import { recordOfMessage } from "../../model/message-record.js";
@@ -14,6 +13,7 @@ import { keyOf } from "../../state/retained/name-table.js";
 import { type Copy, copyOfMessage, messageOfValue } from "../../state/retained/retained-entry.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
 import type { Mappings, Source } from "../mappings-port.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import type { RetainedMessages, RetainedPage, RetainedQuery } from "../retained-port.js";
 import { Arrivals } from "./arrivals.js";
 import type { LedSource } from "./led-source.js";
@@ -41,12 +41,15 @@ const EMPTY_REQUESTS_MAX = 64;
 
 /** The retained messages of the cluster. `broker/mqtt/retained/README.md` has the design. All methods throw a `QuireError` if a leader does not answer. */
 export class Retained implements RetainedMessages {
-  readonly #routing: Routing;
+  readonly #routing: MqttRouting;
   readonly #mappings: Mappings;
   readonly #calls: RetainedCalls;
   readonly #led: LedSources;
 
-  constructor(routing: Routing, { mappings, calls, dropped }: { readonly mappings: Mappings; readonly calls: LeaderCalls; readonly dropped: CountDropped }) {
+  constructor(
+    routing: MqttRouting,
+    { mappings, calls, dropped }: { readonly mappings: Mappings; readonly calls: LeaderCalls; readonly dropped: CountDropped },
+  ) {
     this.#routing = routing;
     this.#mappings = mappings;
     this.#calls = {

@@ -4,7 +4,7 @@ import type { NodeId } from "../../../../base/ids.js";
 import { queueLimits } from "../../../../base/limits.js";
 import type { PartitionRequest } from "../../../../core/broker/queues/queues-port.js";
 import { askPartitions } from "../../../../server/routing/queues/peer-requests.js";
-import type { Routing } from "../../../../server/routing/routing.js";
+import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
 import { consumeLimits } from "./consume-limits.js";
 
 export type AddressedReceipt = Omit<PartitionRequest<"receipt">, "kind">;
@@ -19,10 +19,10 @@ interface Pending {
 
 /** Clients settle each message with a call of its own. The receipts of one turn of the event loop share one request to each leader, and one step for each lease. */
 export class ReceiptSender {
-  readonly #routing: Routing;
+  readonly #routing: RocketmqRouting;
   #byLeader = new Map<NodeId | undefined, Map<string, Pending>>();
 
-  constructor(routing: Routing) {
+  constructor(routing: RocketmqRouting) {
     this.#routing = routing;
   }
 

@@ -4,7 +4,7 @@ import { onAbort } from "../../../../base/on-abort.js";
 import type { Timer } from "../../../../base/ports.js";
 import type { Attempt, ReceiptTerms } from "../../../../core/broker/queues/queues-port.js";
 import { liveAmong } from "../../../../server/routing/queues/live-pollers.js";
-import type { Routing } from "../../../../server/routing/routing.js";
+import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
 import { consumeLimits } from "./consume-limits.js";
 import type { ReceiptHandle } from "./receipt-handle.js";
 import type { AddressedReceipt, ReceiptSender } from "./receipt-sender.js";
@@ -14,7 +14,7 @@ const TICK_MS = 1_000;
 const RECONNECT_MS = 5_000;
 
 export interface RenewerParts {
-  readonly routing: Routing;
+  readonly routing: RocketmqRouting;
   /** Aborted with SHUTTING_DOWN when the broker begins to stop. */
   readonly stopped: AbortSignal;
   /** Calls `closed` when the connection from an address closes, or at once if it is closed. Each call adds a listener until then. */

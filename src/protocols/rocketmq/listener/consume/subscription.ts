@@ -6,7 +6,7 @@ import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import { audited } from "../../../../server/routing/audited.js";
 import { askAll, liveAmong } from "../../../../server/routing/queues/live-pollers.js";
 import { configureQueue } from "../../../../server/routing/queues/queue-groups.js";
-import type { Routing } from "../../../../server/routing/routing.js";
+import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
 import type { RocketmqCall, RocketmqEdge } from "../edge.js";
 import type { Resource } from "../messages.js";
 import { deadLetterTopicOf, groupOf } from "../names.js";
@@ -25,7 +25,7 @@ export const toConsume = (topic: string, group: string): Permission[] => [
   { operation: "read", resource: "topic", name: topic },
 ];
 
-export const knownGroup = ({ queues }: Routing, topic: string, name: string): QueueGroupInfo | undefined =>
+export const knownGroup = ({ queues }: RocketmqRouting, topic: string, name: string): QueueGroupInfo | undefined =>
   queues.view.groupsOf(topic).find((group) => group.name === name);
 
 const whereOf = ({ settings }: QueueGroupInfo): string => settings.filter?.where ?? "";
@@ -43,7 +43,7 @@ export async function subscribe(edge: RocketmqEdge, subscription: Subscription, 
   return changed;
 }
 
-async function createGroup(routing: Routing, { topic, group, filter }: Subscription, call: RocketmqCall): Promise<QueueGroupInfo> {
+async function createGroup(routing: RocketmqRouting, { topic, group, filter }: Subscription, call: RocketmqCall): Promise<QueueGroupInfo> {
   const [name, deadLetterTopic] = [groupOf(group), deadLetterTopicOf(group)];
   const defaults = { ...GROUP_DEFAULTS, ...(deadLetterTopic !== topic && { deadLetterTopic }), ...(filter && { filter }) };
   return await configureQueue(routing, { topic, name, create: "earliest", settings: {}, defaults }, call);

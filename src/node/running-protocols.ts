@@ -1,0 +1,28 @@
+import { assert } from "../base/assert.js";
+import { protocols } from "../installed/broker.js";
+import type { Host, Protocol, RunningProtocol } from "../protocols/protocol.js";
+import type { BrokerContext } from "./broker-context.js";
+import { recordCodec } from "./record-codec.js";
+import { release } from "./release.js";
+import { topicDefaultsOf } from "./topic-defaults.js";
+
+/** The protocols of one broker. The constructor starts them. */
+export class RunningProtocols {
+  readonly all: readonly RunningProtocol[];
+  readonly #names: readonly string[];
+
+  constructor(installed: readonly Protocol[], host: Host) {
+    this.all = installed.map((protocol) => protocol.start(host));
+    this.#names = installed.map(({ name }) => name);
+  }
+
+  named(name: string): RunningProtocol {
+    const running = this.all[this.#names.indexOf(name)];
+    assert(running !== undefined, "the protocol is installed");
+    return running;
+  }
+}
+
+export function startProtocols({ config, logger, metrics }: BrokerContext, parts: Pick<Host, "routing" | "replicas" | "statistics">): RunningProtocols {
+  return new RunningProtocols(protocols, { ...parts, config, topicDefaults: topicDefaultsOf(config), release, records: recordCodec, logger, metrics });
+}

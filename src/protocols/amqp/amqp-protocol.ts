@@ -1,0 +1,37 @@
+import { hostNameOf } from "../../base/address.js";
+import { AMQP_MANAGEMENT } from "../../server/config/listeners.js";
+import type { Listener, ManagementParts } from "../../server/listener/listener.js";
+import type { Host, Protocol } from "../protocol.js";
+import { addAmqpMetrics } from "./service/amqp-metrics.js";
+import type { AmqpRouting } from "./service/amqp-routing.js";
+
+export const amqpProtocol: Protocol = {
+  name: "amqp",
+  start(host) {
+    const { config, statistics, metrics } = host;
+    const routing: AmqpRouting = host.routing;
+    addAmqpMetrics(metrics, routing, () => statistics.own.latest()?.queues ?? []);
+    return {
+      async listen(parts) {
+        const { AmqpListener } = await import("./listener/amqp-listener.js");
+        return new AmqpListener({ ...parts, routing, settings: config.amqp });
+      },
+      listenForManagement: (parts) => listenForManagement(host, routing, parts),
+      stop: () => routing.amqp.temporary.close(),
+    };
+  },
+};
+
+async function listenForManagement(host: Host, routing: AmqpRouting, { ports, sockets, guards }: ManagementParts): Promise<Listener | undefined> {
+  const { amqp, http, advertise } = host.config;
+  const listen = amqp.managementListen;
+  if (listen === "off") return undefined;
+  const { createManagementListener } = await import("./listener/management/management-listener.js");
+  return createManagementListener({
+    port: { ...AMQP_MANAGEMENT, listen, advertise: listen },
+    ports: [...ports.filter(({ name }) => name === "amqp"), { name: "http", listen }],
+    hosts: [listen, advertise, amqp.advertise, ...http.hosts].map(hostNameOf),
+    about: { product: amqp.product, version: amqp.version, release: host.release },
+    ...{ sockets, routing, statistics: host.statistics.cluster, connections: guards.connections },
+  });
+}

@@ -1,0 +1,40 @@
+import type { IdSource } from "../../../server/routing/transactions/transaction-steps.js";
+import { queueRulesOf, queueTypeOf } from "../model/queue-rules.js";
+import type { AmqpView } from "../state/amqp-info.js";
+import type { AmqpRouting } from "./amqp-routing.js";
+import { AmqpTransactions } from "./amqp-transactions.js";
+import type { StoredTopology, TemporaryQueues } from "./temporary/temporary-port.js";
+import { createTemporaryQueues } from "./temporary/temporary-queues.js";
+import { LeaseHolders } from "./topology/lease-holders.js";
+import { LocalTopology } from "./topology/local-topology.js";
+import type { Topology } from "./topology-port.js";
+
+/** The services of AMQP. Every broker has them, because any broker may lead a queue or be the controller. */
+export interface AmqpParts {
+  readonly topology: Topology;
+  readonly leaseHolders: LeaseHolders;
+  readonly temporary: TemporaryQueues;
+  readonly transactions: AmqpTransactions;
+}
+
+export function createAmqpParts(routing: AmqpRouting, producerIds: IdSource): AmqpParts {
+  const temporary = createTemporaryQueues(routing, storedTopologyOf(routing.view.amqp));
+  return {
+    topology: new LocalTopology(routing, temporary),
+    leaseHolders: new LeaseHolders(routing),
+    temporary,
+    transactions: new AmqpTransactions(routing, producerIds),
+  };
+}
+
+const storedTopologyOf = (view: AmqpView): StoredTopology => ({
+  hasVhost: (vhost) => view.hasVhost(vhost),
+  hasStoredQueue: (at) => view.queue(at) !== undefined,
+  isExchangeDeleted: (id) => view.isExchangeDeleted(id),
+  rulesOf: (spec) => queueRulesOf(spec.arguments, view.policyFor(queueTypeOf(spec.arguments), spec)),
+  watch: (watcher) =>
+    view.watch((changes) => {
+      for (const change of changes) if (change.kind === "exchange" && change.isDeleted) watcher.exchangeDeleted(change.exchange.id);
+      if (changes.some(({ kind }) => kind === "all" || kind === "vhost" || kind === "policies")) watcher.changed();
+    }),
+});

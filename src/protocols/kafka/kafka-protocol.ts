@@ -1,0 +1,50 @@
+import { resolve } from "node:path";
+import type { Listener, ListenerParts } from "../../server/listener/listener.js";
+import type { Host, Protocol } from "../protocol.js";
+import { askLags } from "./service/ask-lags.js";
+import { KafkaGroupLags } from "./service/kafka-group-lags.js";
+import { addKafkaLagGauges } from "./service/kafka-lag-gauges.js";
+
+export const kafkaProtocol: Protocol = {
+  name: "kafka",
+  start(host) {
+    const { routing, statistics, metrics } = host;
+    const { dataPlane, view, clock } = routing;
+    const lags = new KafkaGroupLags({ groups: dataPlane.kafkaGroups, view, lagsAt: (offsets) => askLags(routing, offsets), clock });
+    // Reading the broker's report starts the next measurement.
+    addKafkaLagGauges(metrics, () => statistics.own.latest() && lags.latest, clock);
+    return {
+      listen: (parts) => listen(host, parts),
+      report: async () => ({ kafkaGroups: (await lags.measure()).groups }),
+    };
+  },
+};
+
+async function listen({ config, topicDefaults, replicas, statistics }: Host, parts: ListenerParts): Promise<Listener> {
+  const { KafkaListener } = await import("./listener/server/listener.js");
+  return new KafkaListener({
+    ...parts,
+    statistics: statistics.cluster,
+    settings: {
+      recordBytesMax: config.produce.recordBytesMax,
+      batchBytesMax: config.produce.batchBytesMax,
+      autoCreateTopics: config.kafka.autoCreateTopics,
+      defaultPartitions: config.kafka.defaultPartitions,
+      topicDefaults,
+      localRetentionMs: config.topics.localRetentionMs,
+      hasStore: config.tiering.store !== "",
+      dataFolder: resolve(config.dataFolder),
+      described: {
+        listen: config.kafka.listen,
+        hasTls: config.tls.certFile !== "",
+        hasLogins: config.auth.mode !== "off",
+        retentionCheckMs: config.retention.checkMs,
+        groupExpireMs: config.groups.expireMs,
+        producerExpireMs: config.producers.expireMs,
+        initialRebalanceDelayMs: config.kafka.initialRebalanceDelayMs,
+        sessionTimeoutMs: config.kafka.sessionTimeoutMs,
+      },
+    },
+    logBytesOf: (replicaSetId) => replicas.get(replicaSetId)?.log.bytes,
+  });
+}

@@ -1,0 +1,29 @@
+import { hostNameOf } from "../../base/address.js";
+import type { Listener, ListenerParts } from "../../server/listener/listener.js";
+import type { Host, Protocol } from "../protocol.js";
+import { FormerExpiry } from "./service/mappings/former-expiry.js";
+import { addMqttMetrics } from "./service/mqtt-metrics.js";
+import { mqttProblems } from "./service/mqtt-problems.js";
+import type { MqttRouting } from "./service/mqtt-routing.js";
+
+export const mqttProtocol: Protocol = {
+  name: "mqtt",
+  start(host) {
+    const routing: MqttRouting = host.routing;
+    addMqttMetrics(host.metrics, routing);
+    return {
+      listen: (parts) => listen(host, routing, parts),
+      startJob: () => new FormerExpiry(routing),
+      report: () => ({ mqtt: routing.mqtt.operator.local.report() }),
+      problems: mqttProblems,
+      stop: () => routing.mqtt.close(),
+    };
+  },
+};
+
+async function listen({ config }: Host, { mqtt, clock, random }: MqttRouting, { port, sockets }: ListenerParts): Promise<Listener> {
+  const { mqttListener } = await import("./listener/mqtt-listener.js");
+  const settings = config.mqtt;
+  const hosts = [port.advertise, config.advertise, ...config.http.hosts].map(hostNameOf);
+  return mqttListener({ port: { ...port, fleet: settings }, sockets, hosts, settings, sessions: mqtt.sessions, clock, random });
+}

@@ -1,0 +1,61 @@
+import { setMaxListeners } from "node:events";
+import type { ProducerIds } from "../../../server/routing/producer-ids.js";
+import { MqttOperator } from "./admin/mqtt-operator.js";
+import { SessionBackup } from "./backup/session-backup.js";
+import { Coordinators } from "./coordinator/coordinators.js";
+import { DroppedMessages } from "./dropped-messages.js";
+import { MessageCache } from "./feed/message-cache.js";
+import { SourceRanges } from "./feed/source-ranges.js";
+import { Host } from "./host/host.js";
+import { LocalMappings } from "./mappings/local-mappings.js";
+import type { Mappings } from "./mappings-port.js";
+import type { MqttRouting } from "./mqtt-routing.js";
+import { LineCalls } from "./pipes/line-calls.js";
+import { brokerStops, Lines } from "./pipes/lines.js";
+import { Retained } from "./retained/retained.js";
+
+/** The services of MQTT. Every broker has them, because any broker may lead a source or a coordinator. */
+export class MqttParts {
+  readonly lines: Lines;
+  readonly calls: LineCalls;
+  readonly dropped: DroppedMessages;
+  readonly mappings: Mappings;
+  readonly retained: Retained;
+  readonly backup: SessionBackup;
+  readonly ranges: SourceRanges;
+  readonly cache: MessageCache;
+  readonly coordinators: Coordinators;
+  readonly sessions: Host;
+  readonly operator: MqttOperator;
+  readonly producerIds: ProducerIds;
+  readonly #stopping = new AbortController();
+
+  constructor(routing: MqttRouting, producerIds: ProducerIds) {
+    setMaxListeners(0, this.stopped);
+    this.lines = new Lines(routing);
+    this.calls = new LineCalls(routing, this.lines, this.stopped);
+    this.dropped = new DroppedMessages(routing);
+    this.mappings = new LocalMappings(routing);
+    this.retained = new Retained(routing, { mappings: this.mappings, calls: this.calls, dropped: this.dropped.count });
+    this.backup = new SessionBackup(routing, this.calls);
+    this.ranges = new SourceRanges(routing, this.calls);
+    this.cache = new MessageCache(routing);
+    this.coordinators = new Coordinators(routing, this.lines, this.calls);
+    this.sessions = new Host(routing);
+    this.operator = new MqttOperator(routing, this.calls);
+    this.producerIds = producerIds;
+  }
+
+  get stopped(): AbortSignal {
+    return this.#stopping.signal;
+  }
+
+  close(): void {
+    this.#stopping.abort(brokerStops());
+    this.retained.close();
+    this.backup.close();
+    this.coordinators.close();
+    this.sessions.fanOut.close();
+    this.lines.close();
+  }
+}

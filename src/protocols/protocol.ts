@@ -1,0 +1,48 @@
+/** The interface between a broker and its protocols. README.md says how to add one. */
+import type { Logger, Metrics } from "../base/ports.js";
+import type { RecordCodec } from "../core/broker/formats/record-codec.js";
+import type { TopicSettings } from "../core/cluster/view.js";
+import type { ReplicaManager } from "../core/replica/replica-ports.js";
+import type { Config } from "../server/config/settings.js";
+import type { GrpcListenerParts, Listener, ListenerParts, ManagementParts } from "../server/listener/listener.js";
+import type { Routing } from "../server/routing/routing.js";
+import type { BrokerReporter } from "../server/statistics/broker-reporter.js";
+import type { FindProblems } from "../server/statistics/problems/findings.js";
+import type { Statistics } from "../server/statistics/statistics.js";
+
+export interface Protocol<Running extends RunningProtocol = RunningProtocol> {
+  /** The name of its folder, its settings and its listener. */
+  readonly name: string;
+  /** Every broker calls it, also if the listener is off, because any broker may lead the protocol's partitions or be the controller. No replica is open yet. */
+  start(host: Host): Running;
+}
+
+/** What a broker offers to a protocol. */
+export interface Host {
+  readonly config: Config;
+  readonly topicDefaults: TopicSettings;
+  /** The release of Quire. */
+  readonly release: string;
+  readonly routing: Routing;
+  readonly replicas: Pick<ReplicaManager, "get">;
+  readonly records: RecordCodec;
+  readonly statistics: { readonly own: Pick<BrokerReporter, "latest">; readonly cluster: Statistics };
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+/** A protocol on one broker. */
+export interface RunningProtocol {
+  /** Called only if the protocol's port is on. Load the listener with `import()`, so that other brokers do not pay for it. */
+  listen(parts: ListenerParts & GrpcListenerParts): Promise<Listener>;
+  /** Returns the listener of a second port, which is not advertised to clients, or undefined if that port is off. */
+  listenForManagement?(parts: ManagementParts): Promise<Listener | undefined>;
+  /** Starts work that runs while the broker serves clients. It is stopped before the broker hands over its leaderships. */
+  startJob?(): { stop(): void };
+  /** Returns the protocol's fields of this broker's report. Other brokers get only those that `ReportStatisticsResponse` in peer.proto declares. */
+  report?(): object | Promise<object>;
+  /** Derives problems from the reports of all brokers. */
+  readonly problems?: FindProblems;
+  /** Called after the listeners have stopped, while other brokers can still be reached. */
+  stop?(): void;
+}

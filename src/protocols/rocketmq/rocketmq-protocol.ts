@@ -1,0 +1,29 @@
+import type { GrpcListenerParts, Listener, ListenerParts } from "../../server/listener/listener.js";
+import type { Host, Protocol } from "../protocol.js";
+import { askProducers } from "./service/ask-producers.js";
+import { countsByTopic } from "./service/half-message-counts.js";
+import { addHalfMessageMetrics } from "./service/half-message-metrics.js";
+import { halfMessageProblems } from "./service/half-message-problems.js";
+import type { RocketmqRouting } from "./service/rocketmq-routing.js";
+
+export const rocketmqProtocol: Protocol = {
+  name: "rocketmq",
+  start(host) {
+    const routing: RocketmqRouting = host.routing;
+    const { halfMessages } = routing.dataPlane;
+    halfMessages.ask = (at, messages) => askProducers(routing, at, messages);
+    addHalfMessageMetrics(host.metrics, halfMessages);
+    return {
+      listen: (parts) => listen(host, routing, parts),
+      report: () => ({ halfMessages: countsByTopic(halfMessages.report()) }),
+      problems: halfMessageProblems,
+    };
+  },
+};
+
+async function listen({ config }: Host, routing: RocketmqRouting, parts: ListenerParts & GrpcListenerParts): Promise<Listener> {
+  const { rocketmqListener } = await import("./listener/rocketmq-listener.js");
+  const limits = { streamsMax: config.streams.perBrokerMax, unaryCallsMax: config.streams.perBrokerMax };
+  const settings = { ...config.rocketmq, recordBytesMax: config.produce.recordBytesMax };
+  return rocketmqListener({ ...parts, routing, limits, createServer: parts.grpcServerOf(parts.port.name) }, settings);
+}

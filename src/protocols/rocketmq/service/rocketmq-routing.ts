@@ -1,0 +1,7 @@
+import type { Routing } from "../../../server/routing/routing.js";
+import type { LiveProducers } from "./live-producers.js";
+
+/** `Routing` with the parts that only RocketMQ uses. */
+export interface RocketmqRouting extends Routing {
+  readonly liveProducers: LiveProducers;
+}
