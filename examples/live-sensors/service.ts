@@ -10,7 +10,7 @@ const readings = quire.topic("rooms.readings", { serializer: text });
 const commands = quire.topic("rooms.commands", { serializer: text });
 await Promise.all([readings, commands].map((topic) => topic.create({ partitions: 3, ifNotExists: true })));
 
-// A message is a record of the mapped topic, and its MQTT name is the key. That holds in both directions.
+// A message is a record of the mapped topic, and its MQTT topic is the key. That holds in both directions.
 await quire.mqtt().map("rooms/+/celsius", readings.name);
 await quire.mqtt().map("rooms/+/command", commands.name);
 

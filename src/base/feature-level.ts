@@ -110,7 +110,7 @@ export const AMQP_RULES_LEVEL = 10;
 /** Durable auto-delete and server-named queues are stored, and a leader reports the dead letters that a deletion must wait for. */
 export const AMQP_DURABILITY_LEVEL = 10;
 
-/** The mappings of MQTT names in the metadata, sessions and retained messages in partitions, and the messages between brokers about them. */
+/** The mappings of MQTT topics in the metadata, sessions and retained messages in partitions, and the messages between brokers about them. */
 export const MQTT_LEVEL = 9;
 
 /** What RocketMQ clients need: half messages, deadlines of single jobs, and access keys. */

@@ -11,7 +11,7 @@ export type CoreResource = (typeof CORE_RESOURCES)[number];
 /** The AMQP objects, from feature level 9 on. base/amqp/amqp-permissions.ts explains their names. */
 export const AMQP_RESOURCES = ["vhost", "exchange", "queue"] as const;
 
-/** `mqtt` covers MQTT names, from feature level 9 on. Its rules have filters, which security/name-rules.ts evaluates. */
+/** `mqtt` covers MQTT topics, from feature level 9 on. Its rules have filters, which security/name-rules.ts evaluates. */
 export const RESOURCES = [...CORE_RESOURCES, ...AMQP_RESOURCES, "mqtt"] as const;
 export type Resource = (typeof RESOURCES)[number];
 
@@ -30,7 +30,7 @@ export interface Permission {
   readonly via?: string | undefined;
   /** Explains in a refusal why the request needs the permission. */
   readonly why?: string;
-  /** The value of `%c` for the resource `mqtt`, whose `name` is an MQTT name or filter. */
+  /** The value of `%c` for the resource `mqtt`, whose `name` is an MQTT topic or filter. */
   readonly clientId?: string | undefined;
   /** Present if another permission implies this one. It then needs no rule that allows it, but a denial still refuses it. Not for the resource `mqtt`. */
   readonly isImplied?: true;

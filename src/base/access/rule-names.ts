@@ -43,7 +43,7 @@ export function isRuleName(resource: Resource, name: string): boolean {
 /** A broker of an earlier release could not remove a rule with a name that it refuses. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
 export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel: number): void {
   if (featureLevel < MQTT_LEVEL && rules.some(({ resource, principal }) => resource === "mqtt" || isDeviceName(principal.slice("user:".length)))) {
-    const message = `a rule for MQTT names or for devices needs feature level ${MQTT_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`;
+    const message = `a rule for MQTT topics or for devices needs feature level ${MQTT_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`;
     throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: MQTT_LEVEL } });
   }
   if (featureLevel < AMQP_LEVEL && !rules.every(({ resource }) => isCoreResource(resource))) throw amqpNotEnabled(featureLevel);

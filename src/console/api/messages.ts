@@ -334,7 +334,7 @@ export interface Acknowledgement {
   readonly error?: string;
 }
 
-/** The payload is absent unless the user may read the name. */
+/** The payload is absent unless the user may read the MQTT topic. */
 export interface ShownMqttMessage extends Omit<MqttMessage, "payload" | "correlationData"> {
   readonly payload: Data | undefined;
   readonly correlationHex: string | undefined;

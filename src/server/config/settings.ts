@@ -105,7 +105,7 @@ export const settings = {
       doc: "Maximum number of messages that wait in memory for a slow MQTT client. The backlog of a persistent session does not count.",
     }),
     "mqtt.strictMessages": yesOrNo({ default: true, doc: "Whether MQTT keeps control characters from subscribers, and obeys or refuses job options." }),
-    "mqtt.emojiNames": yesOrNo({ default: true, doc: "Whether MQTT 3.1.1 subscribers get names with emoji or other characters from U+FDD0 on." }),
+    "mqtt.emojiNames": yesOrNo({ default: true, doc: "Whether MQTT 3.1.1 subscribers get MQTT topics with emoji or other characters from U+FDD0 on." }),
     "mqtt.receiveMax": integer({
       default: 1_024,
       min: 1,

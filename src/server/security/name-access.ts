@@ -20,7 +20,7 @@ interface NameTopics {
 const onTopicOf = (topics: NameTopics, operation: "read" | "write", name: string): Permission =>
   implied({ operation, resource: "topic", name: topics.topicOf(name) });
 
-/** The MQTT names that one connection may use. It follows changes of the rules. */
+/** The MQTT topics that one connection may use. It follows changes of the rules. */
 export class NameAccess {
   readonly #call: SessionCall;
   readonly #values: Placeholders;

@@ -104,8 +104,8 @@ export function ruleListsOf(access: IdentityView, caller: Omit<UserPermissionsOp
 }
 
 function mqttAction(operation: Permission["operation"], name: string): string {
-  if (operation !== "read") return `publish to the MQTT name ${JSON.stringify(name)}`;
-  return `subscribe to the MQTT filter ${JSON.stringify(name)}: one rule must allow all its names${isShared(name) ? ", and no rule may deny any of them" : ""}`;
+  if (operation !== "read") return `publish to the MQTT topic ${JSON.stringify(name)}`;
+  return `subscribe to the MQTT filter ${JSON.stringify(name)}: one rule must allow all its MQTT topics${isShared(name) ? ", and no rule may deny any of them" : ""}`;
 }
 
 export function permissionDenied(

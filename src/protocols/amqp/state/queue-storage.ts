@@ -80,7 +80,7 @@ export function updateStorage(queue: StoredQueueInfo, before: QueueRules, contex
 export function deleteStorage({ topic, group, ownsTopic }: StoredQueueInfo, context: ApplyContext): MetadataChange {
   const { topics, queues, mqtt, amqp, featureLevel } = context.sections;
   const isAdopted = featureLevel.level >= ADOPTED_TOPICS_LEVEL && amqp.queuesOfTopic(topic).length > 0;
-  // A topic outlives its queue if MQTT names are mapped to it, or another queue has adopted it.
+  // A topic outlives its queue if MQTT topics are mapped to it, or another queue has adopted it.
   if (ownsTopic && !isAdopted && mqtt.mappingTo(topic) === undefined)
     return topics.commands["delete-topic"]({ kind: "delete-topic", name: topic }, context).change;
   if (group !== undefined) queues.deleteForAmqp(group);

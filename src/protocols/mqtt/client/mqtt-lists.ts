@@ -21,7 +21,7 @@ export interface MqttGroupsOptions extends PageOptions {
 export interface MqttClientsOptions extends MqttGroupsOptions, MqttSelection {}
 
 export interface MqttRetainedOptions extends PageOptions {
-  /** Default: all names, including those that begin with `$`. */
+  /** Default: all MQTT topics, including those that begin with `$`. */
   readonly filter?: string | undefined;
   /** Longer payloads are cut. Default: none are. */
   readonly payloadBytesMax?: number | undefined;

@@ -8,7 +8,7 @@ import { DEFAULT_MQTT_TOPIC, invalidMappings, type Mapping, type MappingTable } 
 import { covers, nameProblem, sizeProblem } from "../model/names.js";
 
 export interface MqttMappingRequest extends Omit<Mapping, "partitions"> {
-  /** The number of partitions over which the names are spread. Default: as before, or all that the topic has now. */
+  /** The number of partitions over which the MQTT topics are spread. Default: as before, or all that the topic has now. */
   readonly partitions?: number | undefined;
 }
 
@@ -33,7 +33,7 @@ export function checkMapping(mapping: MqttMappingRequest): Mapping {
 
 export function placeOf({ mappings, defaultPartitions }: MappingTable, name: string): MqttPlace {
   const problem = nameProblem(name) ?? sizeProblem(name);
-  if (problem !== undefined) throw new QuireError("INVALID_NAME", `the MQTT name ${shown(name)} ${problem}`);
+  if (problem !== undefined) throw new QuireError("INVALID_NAME", `the MQTT topic ${shown(name)} ${problem}`);
   const mapping = mappings.find(({ filter }) => covers(filter, name));
   const partitions = mapping?.partitions ?? Math.max(1, defaultPartitions);
   return { topic: mapping?.topic ?? DEFAULT_MQTT_TOPIC, partition: partitionOfKey(Buffer.from(name), partitions), filter: mapping?.filter };

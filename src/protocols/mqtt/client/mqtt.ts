@@ -103,10 +103,10 @@ export class MqttAdmin {
     return { items: messages.map(plain), next: nextPageToken || undefined };
   }
 
-  /** Returns the retained message of a name, or undefined. @throws QuireError INVALID_NAME */
+  /** Returns the retained message of an MQTT topic, or undefined. @throws QuireError INVALID_NAME */
   async retainedMessage(name: string, options: CallLimits & Pick<MqttRetainedOptions, "payloadBytesMax"> = {}): Promise<MqttMessage | undefined> {
     const problem = nameProblem(checkText("name", name));
-    if (problem !== undefined) throw new QuireError("INVALID_NAME", `the name ${shown(name)} ${problem}; give one name, without wildcards`);
+    if (problem !== undefined) throw new QuireError("INVALID_NAME", `the MQTT topic ${shown(name)} ${problem}; give one MQTT topic, without wildcards`);
     for (let after: string | undefined; ; ) {
       const { items, next } = await this.retained({ ...options, filter: name, after });
       if (items.length > 0 || next === undefined) return items[0];
@@ -120,7 +120,7 @@ export class MqttAdmin {
     return (await this.#change(mqttService.DeleteMqttRetained, { filter: checkText("filter", filter) }, callLimits)).deleted;
   }
 
-  /** Returns the mappings from filters to topics. The first match wins, and other names go to the topic `mqtt`. */
+  /** Returns the mappings from filters to topics. The first match wins, and other MQTT topics go to the Quire topic `mqtt`. */
   async mappings(callLimits: CallLimits = {}): Promise<MappingTable> {
     return tableFrom(await this.#read(mqttService.ListMqttMappings, {}, callLimits));
   }

@@ -111,7 +111,7 @@ export interface MqttMessage {
   /** The size of the whole payload. */
   readonly payloadBytes: number;
   readonly expirySeconds?: number | undefined;
-  /** Absent, like the following properties, unless the caller may read the name. */
+  /** Absent, like the following properties, unless the caller may read the MQTT topic. */
   readonly payload?: Buffer | undefined;
   readonly contentType?: string | undefined;
   readonly responseName?: string | undefined;

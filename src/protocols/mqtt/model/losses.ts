@@ -50,9 +50,15 @@ const EXPLANATIONS: Readonly<Record<string, Explanation>> = {
   too_large: { cause: "they exceeded the Maximum Packet Size of subscribers", remedy: `${FIND}, and raise their limit or publish smaller messages` },
   denied: { cause: "access rules forbade the delivery or the will" },
   refused: { cause: "wills or messages with QoS 0 could not be stored", remedy: "Look for `dropped MQTT messages` in the logs, which name the clients" },
-  foreign_record: { cause: "their keys are no names that are mapped to their topic", remedy: "Check the keys with `quire mqtt mappings --name KEY`" },
-  retained_limit: { cause: "a partition had no room to retain them", remedy: "Run `quire mqtt delete-retained`, or map the names to more partitions" },
-  unreadable_name: { cause: "their names have characters that subscribers cannot read", remedy: "Correct the keys of the writer; the logs show such a name" },
+  foreign_record: {
+    cause: "their keys are not MQTT topics that are mapped to their Quire topic",
+    remedy: "Check the keys with `quire mqtt mappings --name KEY`",
+  },
+  retained_limit: { cause: "a partition had no room to retain them", remedy: "Run `quire mqtt delete-retained`, or map the MQTT topics to more partitions" },
+  unreadable_name: {
+    cause: "their MQTT topics have characters that subscribers cannot read",
+    remedy: "Correct the keys of the writer; the logs show such an MQTT topic",
+  },
 } satisfies Record<DropReason, Explanation>;
 
 export const explainDrop = (reason: string): Explanation => EXPLANATIONS[reason] ?? { cause: "a newer release knows the reason" };

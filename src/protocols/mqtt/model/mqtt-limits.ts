@@ -10,7 +10,7 @@ export const mqttLimits = {
   subscriptionsPerSession: 1_000,
   /** The approximate memory of all filters of a session. */
   filterBytesPerSession: 512 * KIB,
-  /** A will with its name and properties. Each replica of its coordinator keeps it in memory. */
+  /** A will with its MQTT topic and properties. Each replica of its coordinator keeps it in memory. */
   willBytes: 64 * KIB,
   /** The upper bound of the setting `mqtt.inflightMax`. */
   inflight: 1_024,

@@ -27,15 +27,15 @@ export function nameRefusal({ mqttBroker }: MqttRouting, name: string): QuireErr
   if (mqttBroker.strictMessages && UNWANTED_CHARACTER.test(name)) {
     return new QuireError(
       "INVALID_NAME",
-      `the name ${shown(name)} has a control character or noncharacter, at which subscribers disconnect (mqtt.strictMessages); remove it`,
+      `the MQTT topic ${shown(name)} has a control character or noncharacter, at which subscribers disconnect (mqtt.strictMessages); remove it`,
     );
   }
   if (!name.startsWith("$SYS/") && !name.startsWith("$share/")) return textRefusal("name", name);
-  return new QuireError("INVALID_NAME", `the name ${shown(name)} is reserved, like all below $SYS and $share; use another one`);
+  return new QuireError("INVALID_NAME", `the MQTT topic ${shown(name)} is reserved, like all below $SYS and $share; use another one`);
 }
 
 export const tooLarge = (bytes: number, limit: number, remedy: string): QuireError =>
-  new QuireError("RECORD_TOO_LARGE", `the message takes ${bytes} bytes with its name and properties; the limit is ${limit} ${remedy}`, {
+  new QuireError("RECORD_TOO_LARGE", `the message takes ${bytes} bytes with its MQTT topic and properties; the limit is ${limit} ${remedy}`, {
     details: { bytes, limit },
   });
 

@@ -11,8 +11,8 @@ import { checkMappingFilters } from "../model/mapping.js";
 import { covers } from "../model/names.js";
 
 const shape = record(
-  { filter: text("An MQTT filter, with + and # as wildcards."), topic: text("The topic that holds the messages of matching names.") },
-  { partitions: count("The partitions over which the names are spread. Default: all.", { min: 1, max: limits.partitionsPerTopic }) },
+  { filter: text("An MQTT filter, with + and # as wildcards."), topic: text("The Quire topic that holds the messages of matching MQTT topics.") },
+  { partitions: count("The partitions over which the MQTT topics are spread. Default: all.", { min: 1, max: limits.partitionsPerTopic }) },
 );
 type Entry = ValueOf<typeof shape>;
 
@@ -20,7 +20,7 @@ const tableOf = (quire: Quire) => quire.mqtt().mappings();
 
 export const mqttMappings: Section<Entry> = {
   key: "mqttMappings",
-  description: "The topics of MQTT names. The first match wins.",
+  description: "The Quire topics that hold MQTT topics. The first match wins.",
   shape,
   featureLevel: MQTT_LEVEL,
   toSeeAll: [may("describe", "cluster")],
@@ -43,7 +43,7 @@ export const mqttMappings: Section<Entry> = {
     const label = topicLabel(topic);
     const available = planning.wanted(topics).get(label)?.partitions ?? planning.found(topics).get(label)?.partitions ?? 1;
     if (partitions > available) refuseSetting("partitions", `is ${partitions}; give ${label} at least as many`);
-    return { ...setAll(planning), losses: found ? ["Names move, so subscribers may get their earlier messages after newer ones."] : [] };
+    return { ...setAll(planning), losses: found ? ["MQTT topics move, so subscribers may get their earlier messages after newer ones."] : [] };
   },
   remove: (_, planning) => setAll(planning),
 };

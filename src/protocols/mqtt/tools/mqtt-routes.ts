@@ -56,7 +56,7 @@ export const mqttRoutes: readonly Route[] = [
     memoryBytes: limits.responseBytes,
     async run(quire, { query }) {
       const message = await quire.mqtt().retainedMessage(parameter(query, "name"), { payloadBytesMax: WHOLE_PREVIEW_BYTES });
-      if (message === undefined) throw new HttpError(404, "this name has no retained message");
+      if (message === undefined) throw new HttpError(404, "this MQTT topic has no retained message");
       return shownMessage(message);
     },
   },
@@ -66,7 +66,7 @@ export const mqttRoutes: readonly Route[] = [
     memoryBytes: limits.largeBatchBytes,
     async run(quire, { query, response, signal }) {
       const message = await quire.mqtt().retainedMessage(parameter(query, "name"), { signal });
-      if (message?.payload === undefined) throw new HttpError(404, "this name has no retained message that you may read");
+      if (message?.payload === undefined) throw new HttpError(404, "this MQTT topic has no retained message that you may read");
       sendDownload(response, "payload.bin", message.payload);
     },
   },

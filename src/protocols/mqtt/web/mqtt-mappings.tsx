@@ -18,7 +18,7 @@ type Mapping = MqttMappings["mappings"][number];
 const POLL_MS = 5_000;
 
 const COLUMNS: readonly Column<Mapping>[] = [
-  { title: "Filter", cell: ({ filter }) => (filter === "" ? <span class="muted">other names</span> : <Text>{filter}</Text>) },
+  { title: "Filter", cell: ({ filter }) => (filter === "" ? <span class="muted">all others</span> : <Text>{filter}</Text>) },
   { title: "Topic", main: true, cell: ({ topic, partitions }) => (partitions === 0 ? topic : <a href={links.topic(topic)}>{topic}</a>) },
   { title: "Partitions", numeric: true, cell: ({ partitions }) => formatCount(partitions) },
 ];
@@ -33,7 +33,7 @@ export function Mappings() {
   return (
     <div class="admin-list">
       <div class="toolbar">
-        <span class="muted">The first matching filter chooses the topic of a name.</span>
+        <span class="muted">The first matching filter chooses the Quire topic of an MQTT topic.</span>
         <ActionButton needs={ALTER_CLUSTER} onClick={() => openDialog(<MapFilter onChange={polled.retry} />)}>
           Map a filter
         </ActionButton>
@@ -53,7 +53,7 @@ function MapFilter({ onChange }: { readonly onChange: () => void }) {
     <Dialog title="Map a filter to a topic">
       <Field label="Filter" note="Such as sensors/#. A mapping with the same filter is replaced." {...bind("filter")} />
       <Field label="Topic" {...bind("topic")} />
-      <p>New messages with matching names go to this topic, whose readers can see them. Earlier records stay in their topic.</p>
+      <p>New messages with matching MQTT topics go to this Quire topic, whose readers can see them. Earlier records stay in their topic.</p>
       <ActionRow action="Map the filter" isReady={form.filter !== "" && form.topic !== ""} run={change("/mqtt/map", form, "The filter was mapped", onChange)} />
     </Dialog>
   );

@@ -6,7 +6,7 @@ import { formatBytes, formatDuration, plural, UNKNOWN } from "../../../console/w
 export const DELETE_SESSION_EFFECT =
   "Its connection is closed, its will is sent, and its subscriptions and backlog are discarded. The client can connect again.";
 export const DELETE_RETAINED_EFFECT = "Present subscribers are not told, and the records stay in their topics.";
-export const HIDDEN_PAYLOAD = "hidden: you may not read this name";
+export const HIDDEN_PAYLOAD = "hidden: you may not read this MQTT topic";
 
 export function gapTexts({ unavailableCoordinators: { length }, unreportedBrokers: brokers = [] }: MqttGaps): string[] {
   const named = `${brokers.length === 1 ? "Broker" : "Brokers"} ${brokers.join(", ")}`;
@@ -46,7 +46,7 @@ export function messageFacts(message: Omit<ShownMqttMessage, "payload">): Fact[]
     Publisher: message.clientId,
     Expiry: expirySeconds === undefined ? "" : `${formatDuration(expirySeconds * 1_000)} after it is published`,
     "Content type": message.contentType ?? "",
-    "Response name": message.responseName ?? "",
+    "Response topic": message.responseName ?? "",
     Correlation: message.correlationHex ?? "",
   };
   return [

@@ -15,7 +15,7 @@ import { POLL_MS } from "./mqtt-details.js";
 import { HIDDEN_PAYLOAD } from "./mqtt-model.js";
 
 const COLUMNS: readonly Column<ShownMqttMessage>[] = [
-  { title: "Name", cell: ({ name }) => <Text>{name}</Text> },
+  { title: "MQTT topic", cell: ({ name }) => <Text>{name}</Text> },
   {
     title: "Payload",
     cell: ({ payload }) =>

@@ -93,7 +93,7 @@ const wholeRule = (rule: Rule): AccessRule => ({ name: "", deny: false, ...rule 
 
 export const rules: Section<Rule> = {
   key: "rules",
-  description: "Access rules, including those for MQTT names.",
+  description: "Access rules, including those for MQTT topics.",
   shape: ruleShape,
   ...common,
   refersTo: [users],

@@ -1,4 +1,4 @@
-/** The access rules of MQTT names, from the socket to the log. All names share one partition, so a later message proves that an earlier one was withheld. */
+/** The access rules of MQTT topics, from the socket to the log. All names share one partition, so a later message proves that an earlier one was withheld. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { splitAddress } from "../../../../src/base/address.js";

@@ -12,7 +12,7 @@ test("the commands map, locate and unmap names, and say what a change does", asy
     assert.equal(code, 0, stderr);
     return stdout;
   };
-  assert.match(await succeed("mqtt mappings"), /\(other names\) +mqtt +–/);
+  assert.match(await succeed("mqtt mappings"), /\(all others\) +mqtt +–/);
   assert.match((await quire("mqtt map sensors/# sensors")).stderr, /no topic "sensors"; create it first/);
   await succeed("topic create sensors --partitions 3");
   assert.match(await succeed("mqtt map sensors/# sensors"), /1 +sensors\/# +sensors +3\n.*names have moved/s);

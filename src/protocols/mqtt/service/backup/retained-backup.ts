@@ -35,7 +35,7 @@ export async function restoreRetained(routing: MqttRouting, at: TopicPartition, 
     decodedBytes += bytesBesideValue(cursor);
     if (decodedBytes > limits.requestBytes) refuse(`the keys and headers exceed the limit of ${limits.requestBytes} bytes`);
     const message = messageOfRecord({ key: cursor.key, value: cursor.value, headers: cursor.headers(), timestampMs: cursor.timestampDeltaMs }, -1);
-    if (message === undefined) refuse(`record ${messages.length} has no MQTT name as its key`);
+    if (message === undefined) refuse(`record ${messages.length} has no MQTT topic as its key`);
     if (messages.push(message) > RESTORED_MESSAGES_MAX) refuse(`there are more than ${RESTORED_MESSAGES_MAX} records`);
   }
   await routing.mqtt.mappings.catchUp();

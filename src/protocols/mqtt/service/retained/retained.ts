@@ -188,7 +188,7 @@ export class Retained implements RetainedMessages {
     const { name, clientId, timestampMs } = message;
     const { mqttBroker, time } = this.#routing;
     const problem = nameProblem(name) ?? sizeProblem(name);
-    if (problem !== undefined) throw new QuireError("INVALID_NAME", `the name ${shown(name)} ${problem}`);
+    if (problem !== undefined) throw new QuireError("INVALID_NAME", `the MQTT topic ${shown(name)} ${problem}`);
     const record = mqttBroker.records.encode({ ...recordOfMessage(message, clientId, timestampMs), timestampDeltaMs: 0 });
     if (record.length > limits.largeBatchBytes) {
       throw new QuireError(

@@ -1,4 +1,4 @@
-/** The mappings of MQTT names in the cluster metadata, and the requests that change them. */
+/** The mappings of MQTT topics in the cluster metadata, and the requests that change them. */
 import type { Mapping, MappingTable } from "../../model/mapping.js";
 
 /** Mappings that have been replaced. */

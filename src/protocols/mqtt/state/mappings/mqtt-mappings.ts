@@ -6,7 +6,7 @@ import type { TopicInfo } from "../../../../core/cluster/view.js";
 import { DEFAULT_MQTT_TOPIC, invalidMappings, type Mapping, type MappingTable, mappingLimits } from "../../model/mapping.js";
 import { type ForgetMappings, MQTT_UNUSED, type MqttInfo, type SetMappings, type SourceTopic, type StartMqtt } from "./mqtt-info.js";
 
-/** The mappings of MQTT names. The topic of each present mapping exists, and is a source. */
+/** The mappings of MQTT topics. The topic of each present mapping exists, and is a source. */
 export class MqttMappings implements MetadataSection {
   #info = MQTT_UNUSED;
 

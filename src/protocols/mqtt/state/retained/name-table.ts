@@ -9,7 +9,7 @@ export const successorOf = (key: string): string => `${key}\0`;
 
 const isAscii = (text: string): boolean => !/[\u0080-\uffff]/.test(text);
 
-/** Describes the last retained message of a name. */
+/** Describes the last retained message of an MQTT topic. */
 export interface Version {
   readonly key: string;
   /** Negative unless the message is a record of this partition. */

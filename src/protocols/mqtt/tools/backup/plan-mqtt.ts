@@ -72,12 +72,14 @@ function planMappings(present: MappingTable, saved: MqttBackup, targets: readonl
     const [{ filter, topic, partitions }, own, target] = [mapping, ownOf(mapping), targetOf(mapping.topic)];
     if (own !== undefined) return [own];
     if (target !== undefined) return [{ filter, topic: target.name, partitions: Math.min(partitions, target.source.partitions.length) }];
-    warnings.push(`the MQTT mapping of ${JSON.stringify(filter)} is left out with its topic ${topic}, so its names go to another topic`);
+    warnings.push(`the MQTT mapping of ${JSON.stringify(filter)} is left out with its topic ${topic}, so its MQTT topics go to another Quire topic`);
     return [];
   });
   const usual = targetOf(DEFAULT_MQTT_TOPIC);
   if (usual !== undefined && usual.name !== DEFAULT_MQTT_TOPIC)
-    warnings.push(`MQTT names without a mapping stay in the topic ${DEFAULT_MQTT_TOPIC}, so ${usual.name} gets no retained messages, and only serves backlogs`);
+    warnings.push(
+      `MQTT topics without a mapping stay in the Quire topic ${DEFAULT_MQTT_TOPIC}, so ${usual.name} gets no retained messages, and only serves backlogs`,
+    );
   const defaultPartitions = usual?.name === DEFAULT_MQTT_TOPIC ? Math.min(saved.defaultPartitions, usual.source.partitions.length) : 0;
   if (JSON.stringify(mappings.filter(ownOf)) === JSON.stringify(present.mappings)) return { version: present.version, mappings, defaultPartitions };
   const missing = mappings.filter((mapping) => ownOf(mapping) === undefined).map(({ filter, topic }) => `${JSON.stringify(filter)} to ${topic}`);

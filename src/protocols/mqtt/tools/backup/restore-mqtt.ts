@@ -29,14 +29,14 @@ export async function restoreMqtt(quire: Quire, destination: Destination, plan: 
   if (plan.table !== undefined) await quire.mqtt().setMappings(plan.table, { signal });
   for (const topic of plan.retained) {
     const skipped = await restoreRetained(run, topic);
-    if (skipped > 0) warnings.push(`retained messages of ${topic.name} (${skipped}) are left out, because their names are mapped to other topics`);
+    if (skipped > 0) warnings.push(`retained messages of ${topic.name} (${skipped}) are left out, because their MQTT topics are mapped to other Quire topics`);
     else await addMilestone(quire, [topic], Milestone.mqtt, signal);
   }
   const cuts = await retainedCuts(plan.coordinators.values(), read);
   const isExact = plan.hasCurrentScans && (await quire.backupCalls()).featureLevel >= EXACT_COPIES_LEVEL;
   if (isExact) await restoreOffsets(run, plan, cuts);
   if (cuts.size > 0 && !(isExact && plan.hasSameMappings)) {
-    const cause = isExact ? "the cluster maps names to other partitions" : `the saved cluster or this one lacks feature level ${EXACT_COPIES_LEVEL}`;
+    const cause = isExact ? "the cluster maps MQTT topics to other partitions" : `the saved cluster or this one lacks feature level ${EXACT_COPIES_LEVEL}`;
     warnings.push(`MQTT sessions that were waiting for retained messages may get them more than once, because ${cause}`);
   }
   const lost = await restoreSessions(run, plan, await sessionOrigin(quire, plan.topics));

@@ -1,4 +1,4 @@
-/** The commands that show and change the mappings of MQTT names. */
+/** The commands that show and change the mappings of MQTT topics. */
 
 import { printable } from "../../../../base/text/fit-text.js";
 import { command } from "../../../../cli/command-line/command.js";
@@ -11,18 +11,18 @@ import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.js";
 const common = { ...jsonOption, ...connectionOptions };
 const filter = { type: "string", demandOption: true, describe: "MQTT topic filter, with + and # as wildcards" } as const;
 
-const MOVED = `The affected names have moved.
+const MOVED = `The affected MQTT topics have moved.
 Earlier records stay where they are, so subscribers may get them after newer ones.
-Services that write to these names must use the new topic within ${mappingLimits.overlapMs / 60_000} minutes.`;
+Services that write to these MQTT topics must use the new Quire topic within ${mappingLimits.overlapMs / 60_000} minutes.`;
 
-const COMPACTED = "The topic is compacted: a subscriber that is away for longer than its compaction lag gets only the last message of each name.";
+const COMPACTED = "The topic is compacted: a subscriber that is away for longer than its compaction lag gets only the last message of each MQTT topic.";
 
 const mappingsTable = ({ mappings, defaultPartitions }: MqttMappings): string =>
   table(
     ["POSITION", "FILTER", "TOPIC", "PARTITIONS"],
     [
       ...mappings.map(({ filter, topic, partitions }, at) => [String(at + 1), printable(filter), topic, String(partitions)]),
-      ["–", "(other names)", DEFAULT_MQTT_TOPIC, String(defaultPartitions || "–")],
+      ["–", "(all others)", DEFAULT_MQTT_TOPIC, String(defaultPartitions || "–")],
     ],
   );
 
@@ -36,8 +36,8 @@ async function change(args: ConnectionArgs & { readonly json: boolean }, run: (m
 
 export const mqttMappingsCommand = command({
   usage: "mqtt mappings",
-  summary: "Show which topics hold the messages of which names",
-  options: { name: { type: "string", requiresArg: true, describe: "Show only where the messages of this name go" }, ...common },
+  summary: "Show which Quire topics hold the messages of which MQTT topics",
+  options: { name: { type: "string", requiresArg: true, describe: "Show only where the messages of this MQTT topic go" }, ...common },
   examples: [["$0 mqtt mappings --name sensors/7/heat", "its topic and partition; the first matching filter wins"]],
   async run({ name, ...args }) {
     if (name === undefined) {
@@ -52,15 +52,15 @@ export const mqttMappingsCommand = command({
 
 export const mqttMapCommand = command({
   usage: "mqtt map <filter> <topic>",
-  summary: "Send the messages of matching names to a topic",
+  summary: "Send the messages of matching MQTT topics to a Quire topic",
   positionals: { filter, topic: { type: "string", demandOption: true, describe: "Name of an existing topic" } },
   options: {
     position: { type: "number", requiresArg: true, describe: "Place in the list, from 1. Default: the last place at which the filter can match" },
-    partitions: { type: "number", requiresArg: true, describe: "Spread the names over this many partitions. Default: as before, or all of the topic" },
+    partitions: { type: "number", requiresArg: true, describe: "Spread the MQTT topics over this many partitions. Default: as before, or all of the topic" },
     ...common,
   },
   examples: [
-    ["$0 mqtt map 'sensors/#' sensors", "each record has the name as its key"],
+    ["$0 mqtt map 'sensors/#' sensors", "each record has the MQTT topic as its key"],
     ["$0 mqtt map '+/+/alarm' alarms --position 1", "wins over all other mappings"],
   ],
   run: ({ filter, topic, position, partitions, ...args }) =>
@@ -81,6 +81,6 @@ export const mqttUnmapCommand = command({
   summary: "Remove a mapping, and keep its topic",
   positionals: { filter },
   options: common,
-  examples: [["$0 mqtt unmap 'sensors/#'", "the next matching mapping, or the topic mqtt, gets these names"]],
+  examples: [["$0 mqtt unmap 'sensors/#'", "the next matching mapping, or the topic mqtt, gets these messages"]],
   run: ({ filter, ...args }) => change(args, (mqtt) => mqtt.unmap(filter)),
 });

@@ -23,7 +23,7 @@ const ageOf = ({ timestampMs }: MqttMessage): string => formatDuration(Math.max(
 export const mqttRetainedCommand = command({
   usage: "mqtt retained [filter]",
   summary: "List retained messages",
-  positionals: { filter: { type: "string", describe: "MQTT topic filter, with + and # as wildcards. Default: all names" } },
+  positionals: { filter: { type: "string", describe: "MQTT topic filter, with + and # as wildcards. Default: all MQTT topics" } },
   options: { ...limitOption, ...common },
   examples: [["$0 mqtt retained 'sensors/#' --limit 0 --json", "all that match, with whole payloads"]],
   async run({ filter, limit, ...args }) {
@@ -46,20 +46,20 @@ export const mqttRetainedCommand = command({
 
 export const mqttMessageCommand = command({
   usage: "mqtt message <name>",
-  summary: "Show the retained message of a name",
+  summary: "Show the retained message of an MQTT topic",
   positionals: { name: { type: "string", demandOption: true, describe: "MQTT topic name" } },
   options: { raw: { type: "boolean", default: false, describe: "Write only the payload: unchanged to a file or pipe, and as text to a terminal" }, ...common },
-  examples: [["$0 mqtt message cameras/7/still --raw > still.jpg", "exit code 4 if the name has none"]],
+  examples: [["$0 mqtt message cameras/7/still --raw > still.jpg", "exit code 4 if the MQTT topic has none"]],
   async run({ name, raw, ...args }) {
     if (raw && args.json) throw new QuireError("INVALID_FIELD", "--raw and --json exclude each other; give one of them");
     const message = await withQuire(args, (quire) => quire.mqtt().retainedMessage(name));
     if (message === undefined) {
       process.exitCode = ExitCode.notFound;
-      return printMessage(printable(`quire: the name ${shown(name)} has no retained message; "quire mqtt retained" lists them`));
+      return printMessage(printable(`quire: the MQTT topic ${shown(name)} has no retained message; "quire mqtt retained" lists them`));
     }
     if (args.json) return printJson(messageJson(message));
     if (!raw) return print(messageText(message, ["Age", ageOf(message)]));
-    if (message.payload === undefined) throw new QuireError("PERMISSION_DENIED", 'you may not read this MQTT name; "quire whoami" shows your rules');
+    if (message.payload === undefined) throw new QuireError("PERMISSION_DENIED", 'you may not read this MQTT topic; "quire whoami" shows your rules');
     process.stdout.write(process.stdout.isTTY ? `${payloadText(message)}\n` : message.payload);
   },
 });

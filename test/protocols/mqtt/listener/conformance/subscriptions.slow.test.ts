@@ -107,17 +107,20 @@ claim("[v3 3.10.4-3] [v5 3.10.4-3]")("deliveries that have begun outlast their s
   await s.sees(sub, `pubrel ${messageId}`);
 });
 
-claim("[v3 3.1.2-7 3.3.1-5..8 3.3.1-12] [v5 3.3.1-5 3.3.1-8..9]")("the last retained message of a name keeps its QoS, and outlasts its session", async (s) => {
-  const { pub, sub } = await s.pair();
-  for (const qos of EVERY_QOS) {
-    await pub.publish(`${s.name}/${qos}`, "old", { retain: true });
-    await pub.publish(`${s.name}/${qos}`, "new", { qos, retain: true });
-    for (const payload of ["", "passing"]) await pub.publish(`${s.name}/${qos}`, payload);
-  }
-  await s.connect("pub", 1, { clean: true });
-  await sub.subscribe(`${s.name}/+`, { qos: 2 });
-  await s.gets(sub, "new q0 retain", "new q1 retain", "new q2 retain");
-});
+claim("[v3 3.1.2-7 3.3.1-5..8 3.3.1-12] [v5 3.3.1-5 3.3.1-8..9]")(
+  "the last retained message of an MQTT topic keeps its QoS, and outlasts its session",
+  async (s) => {
+    const { pub, sub } = await s.pair();
+    for (const qos of EVERY_QOS) {
+      await pub.publish(`${s.name}/${qos}`, "old", { retain: true });
+      await pub.publish(`${s.name}/${qos}`, "new", { qos, retain: true });
+      for (const payload of ["", "passing"]) await pub.publish(`${s.name}/${qos}`, payload);
+    }
+    await s.connect("pub", 1, { clean: true });
+    await sub.subscribe(`${s.name}/+`, { qos: 2 });
+    await s.gets(sub, "new q0 retain", "new q1 retain", "new q2 retain");
+  },
+);
 
 claim("[v3 3.3.1-9..11] [v5 3.3.1-6..7 3.3.1-12]")("an empty retained message clears its name, and live messages lose the flag", async (s) => {
   const { pub, sub } = await s.pair(2);

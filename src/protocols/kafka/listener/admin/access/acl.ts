@@ -22,7 +22,7 @@ const ANY = 1;
 
 export const CLUSTER_NAME = "kafka-cluster";
 
-/** Returns one ACL, or two for `alter` on a topic, which covers both its partitions and its configurations. Kafka has no ACLs for AMQP objects and MQTT names. */
+/** Returns one ACL, or two for `alter` on a topic, which covers both its partitions and its configurations. Kafka has no ACLs for AMQP objects and MQTT topics. */
 export function aclsOf({ principal, deny, operation, resource, name }: AccessRule): Acl[] {
   if (!isCoreResource(resource)) return [];
   const isPrefix = name.length > 1 && name.endsWith("*");
