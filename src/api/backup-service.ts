@@ -88,27 +88,12 @@ export async function importJobDetails(edge: Edge, request: messages.ImportJobDe
   return {};
 }
 
-export async function exportHalfMessages(edge: Edge, request: messages.ExportHalfMessagesRequest): Promise<Init<messages.ExportHalfMessagesResponse>> {
-  const at = parsePartition(required(request.partition, "partition"), "partition");
-  const [capture, position] = [offsetField(request.capture, "capture"), offsetField(request.position, "position")];
-  checkJobFeaturesEnabled(edge.view, "half messages");
-  return await edge.dataPlane.backup.exportHalfMessages(at, capture, position);
-}
-
-export async function restoreHalfMessages(edge: Edge, request: messages.RestoreHalfMessagesRequest): Promise<Empty> {
-  const at = parsePartition(required(request.partition, "partition"), "partition");
-  const write = { page: request.page, number: offsetField(request.number, "number"), untilMs: integer(request.untilMs, "until_ms", 0, limits.timestampMsMax) };
-  checkJobFeaturesEnabled(edge.view, "half messages");
-  await edge.dataPlane.backup.restoreHalfMessages(at, write);
-  return {};
-}
-
 function parseGroups(groups: readonly string[]): string[] {
   count(groups, "groups", 0, limits.groupsPerPartition);
   return groups.map((group, at) => queueGroupName(group, `groups[${at}]`));
 }
 
-const parsePartition = ({ topic, topicId, partition }: messages.BackupPartition, field: string): CopyTarget => ({
+export const parsePartition = ({ topic, topicId, partition }: messages.BackupPartition, field: string): CopyTarget => ({
   topic: topicName(topic, `${field}.topic`),
   topicId,
   partition: partitionNumber(partition, `${field}.partition`),

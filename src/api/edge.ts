@@ -27,7 +27,7 @@ export interface Edge extends Routing {
   readonly diskLimits: DiskLimits;
   readonly connections: LocalConnections;
   readonly logger: Logger;
-  /** For changes that `methodTable` cannot recognise from the request alone. */
+  /** For changes that the row of a method cannot recognise from the request alone. */
   readonly audit?: Audit | undefined;
   /** See `RpcServer.ping`. */
   readonly pingClient?: (address: string) => number | undefined;

@@ -14,7 +14,7 @@ import type { Edge } from "./edge.js";
 import { strategyCode } from "./group-messages.js";
 import { enteredTwice, notEntered, parseEnter, parseHolding } from "./join-requests.js";
 import { authorizeStream } from "./security/authorize-step.js";
-import { streamSteps } from "./security/method-table.js";
+import { toEnter } from "./security/needs.js";
 import { integer, refuseField } from "./validate.js";
 
 /** While this many bytes wait for a slow member, only its newest assignment is kept for sending. */
@@ -106,7 +106,7 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
     if (this.#membership !== undefined) throw enteredTwice();
     const entry = parseEnter(enter, this.#edge.view.featureLevel);
     this.#isFiltered = entry.filter != null;
-    authorizeStream(this.#stream, streamSteps.Join.enter, enter, this.#edge);
+    authorizeStream(this.#stream, toEnter, enter, this.#edge);
     this.#stream.list(groupSubscription(enter.group));
     this.#isEntering = true;
     this.#readOrPause();

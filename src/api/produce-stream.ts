@@ -12,7 +12,7 @@ import type { Init, ProduceBatch, ProduceRequest, ProduceResponse, ProduceResult
 import { statusBytes, toStatus } from "../wire/status.js";
 import { type Edge, leaderAfter, selfAsLeader } from "./edge.js";
 import { stepRefusal } from "./security/authorize-step.js";
-import { streamSteps } from "./security/method-table.js";
+import { toProduce } from "./security/needs.js";
 import { acksField, count, integerOr, partitionNumber, required, topicName } from "./validate.js";
 
 /** The maximum number of outcomes in one response, and their approximate maximum total size. */
@@ -133,8 +133,7 @@ export class ProduceStream implements BidiHandler<ProduceRequest> {
       return;
     }
     const { context } = this.#stream;
-    const denied =
-      stepRefusal(context, streamSteps.Produce.batches, message, this.#edge) ?? producerIdRefusal(context, request.batch.producerId, this.#edge.view);
+    const denied = stepRefusal(context, toProduce, message, this.#edge) ?? producerIdRefusal(context, request.batch.producerId, this.#edge.view);
     if (denied !== undefined) {
       pending.settle(this.#refusal(pending, denied));
       return;

@@ -18,22 +18,16 @@ import type { CreateServer, RpcServer } from "../wire/transport.js";
 import type { Edge } from "./edge.js";
 import { acceptForwarded, acceptForwardedFromOldBrokers, ForwardedRequestDrain } from "./forwarded-requests.js";
 import { Health, type Readiness } from "./health.js";
-import {
-  addAmqpService,
-  addBackupService,
-  addMqttService,
-  addOperationsService,
-  addPeerServices,
-  addPublicServices,
-  addSecurityService,
-} from "./public-services.js";
+import type { MethodTable } from "./method-row.js";
+import { addMethods, rowsFor, serviceNames } from "./method-table.js";
 import { addReflection } from "./reflection.js";
-import { methodTable } from "./security/method-table.js";
+import { createServerEdge } from "./server-edge.js";
 import { SubscribeMemory } from "./subscribe-stream.js";
 import type { Tunnel } from "./tunnel.js";
 
 export interface PublicServerOptions extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "logger" | "audit" | "limits"> {
   readonly routing: Routing;
+  readonly methods: MethodTable;
   readonly connections: ConnectionRegistry;
   /** The `host:port` to listen on. Port 0 selects a free port. */
   readonly listen: string;
@@ -76,7 +70,7 @@ export class PublicServer {
     const streams = new Map<string, number>();
     this.#limitCalls = limitCalls(limits, streams);
     const loggedIn: CallStep = ({ context }) => this.#server.loggedIn?.(context.caller.address);
-    const listed = new GrpcConnections({ protocol: "grpc", rules: methodTable, registry: connections, clock: routing.clock });
+    const listed = new GrpcConnections({ protocol: "grpc", rules: options.methods, registry: connections, clock: routing.clock });
     this.#server.onConnection((connection) => listed.accept(connection));
     const login = [...(options.login === undefined ? [] : [options.login, loggedIn]), listed.step];
     const allSteps = [countRefusedCalls(edgeMetrics), this.#limitCalls, acceptForwardedFromOldBrokers(routing.view), ...login, decodeRequest, ...steps];
@@ -84,21 +78,17 @@ export class PublicServer {
     const unsent = new UnsentAnswers();
     this.#calls = new CallPipeline(this.#edge, allSteps, { tunnel: options.tunnel, unsent });
     const server = unsent.measuring(withUndecodedRequests(this.#server));
-    addPublicServices(server, this.#edge, this.#calls, { subscribeMemory: this.#subscribeMemory });
-    addOperationsService(server, this.#edge, this.#calls);
-    addSecurityService(server, this.#edge, this.#calls);
-    addBackupService(server, this.#edge, this.#calls);
-    addAmqpService(server, this.#edge, this.#calls);
-    addMqttService(server, this.#edge, this.#calls);
+    const rows = rowsFor("clients", options.methods);
+    addMethods(server, rows, createServerEdge(this.#edge, { subscribeMemory: this.#subscribeMemory }), this.#calls);
     metrics.gauge("quire_feeds", (report) => report(routing.feeds.size, {}));
     metrics.gauge("quire_feed_bytes", (report) => report(routing.feeds.memory.bytes, {}));
     metrics.gauge("quire_client_streams", (report) => {
       for (const [method, count] of streams) report(count, { method });
     });
     metrics.gauge("quire_client_connections", (report) => report(this.#server.connections, {}));
-    this.#health = new Health(this.#server, SERVICE_NAMES);
+    this.#health = new Health(this.#server, serviceNames(rows));
     this.#reflectionCalls = new CallPipeline(this.#edge, login);
-    addReflection(this.#server, [...SERVICE_NAMES, "grpc.health.v1.Health"], this.#reflectionCalls);
+    addReflection(this.#server, [...serviceNames(rows), "grpc.health.v1.Health"], this.#reflectionCalls);
   }
 
   /** The bound `host:port`. */
@@ -148,9 +138,12 @@ export class PublicServer {
     const calls = new CallPipeline(this.#edge, [this.#forwardedRequests.step, limitUnary, acceptForwarded, ...(this.#options.forwardedSteps ?? [])]);
     this.#forwardedCalls = calls;
     const edge = { ...this.#edge, metrics: new EdgeMetrics(noOpMetrics) };
-    addPublicServices(server, edge, calls, { subscribeMemory: this.#subscribeMemory, tunnelEdge: this.#edge });
-    addBackupService(server, edge, calls);
-    addPeerServices(server, edge, calls);
+    addMethods(
+      server,
+      rowsFor("brokers", this.#options.methods),
+      createServerEdge(edge, { subscribeMemory: this.#subscribeMemory, tunnelEdge: this.#edge }),
+      calls,
+    );
   }
 
   /**
@@ -166,21 +159,3 @@ export class PublicServer {
     await Promise.all([this.#forwardedRequests.close(clock, graceMs), stopServer(this.#server, clock, graceMs)]);
   }
 }
-
-const SERVICE_NAMES = [
-  "quire.v1.ProduceService",
-  "quire.v1.FetchService",
-  "quire.v1.GroupService",
-  "quire.v1.QueueService",
-  "quire.v1.TransactionService",
-  "quire.v1.ClusterService",
-  "quire.v1.AdminService",
-  "quire.v1.OperationsService",
-  "quire.v1.CopyService",
-  "quire.v1.BackupService",
-  "quire.v1.StatisticsService",
-  "quire.v1.SecurityService",
-  "quire.v1.ConnectionService",
-  "quire.v1.AmqpService",
-  "quire.v1.MqttService",
-] as const;

@@ -12,7 +12,7 @@ import type { Init, RecordBatch, SubscribeAdd, SubscribeGrant, SubscribeRequest,
 import { toStatus } from "../wire/status.js";
 import { type Edge, leaderAfter, leaderOf, partRefused, selfAsLeader } from "./edge.js";
 import { stepRefusal } from "./security/authorize-step.js";
-import { streamSteps } from "./security/method-table.js";
+import { toSubscribe } from "./security/needs.js";
 import { StreamFilters } from "./stream-filters.js";
 import { Subscription, type SubscriptionHost } from "./subscription.js";
 import { integer, partitionNumber, positionField, refuseField, topicName } from "./validate.js";
@@ -186,7 +186,7 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
 
   /** Returns whether the caller may read the topic of a subscription. If not, ends the subscription. */
   #authorize(subscription: Subscription): boolean {
-    const denied = stepRefusal(this.#stream.context, streamSteps.Subscribe.add, subscription.at, this.#edge);
+    const denied = stepRefusal(this.#stream.context, toSubscribe, subscription.at, this.#edge);
     if (denied !== undefined) subscription.end(denied);
     return denied === undefined;
   }

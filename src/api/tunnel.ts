@@ -14,35 +14,13 @@ import type { BrokerStream, BrokerStreamEvents, BrokerStreams } from "../wire/br
 import { DESTINATION_KEY, tunnelHeaders } from "../wire/forwarding.js";
 import type { ProduceRequest } from "../wire/messages/messages.js";
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from "../wire/method.js";
-import { adminService, backupService, fetchService, groupService, produceService, queueService, transactionService } from "../wire/services.js";
+import { produceService, transactionService } from "../wire/services.js";
 import type { BrokerCalls } from "./broker-calls.js";
 import { tunnelledSubscriptions } from "./connections/tunnelled-subscriptions.js";
+import type { MethodTable } from "./method-row.js";
 import { type Sized, TunnelledStream } from "./tunnelled-stream.js";
 
 type Method = UnaryMethod<unknown, unknown> | ServerStreamMethod<unknown, unknown> | BidiMethod<unknown, unknown>;
-
-/** The methods whose answer depends on the broker. This broker answers the others itself. */
-const METHODS: ReadonlyMap<string, Method> = new Map(
-  [
-    produceService.Produce,
-    fetchService.Subscribe,
-    groupService.Join,
-    queueService.Work,
-    queueService.WatchJobs,
-    queueService.RenewLeases,
-    transactionService.EndTransactions,
-    adminService.ListTopics,
-    backupService.CapturePartitions,
-    backupService.CaptureJobs,
-    backupService.ExportBatches,
-    backupService.RestoreJobs,
-    backupService.IndexAttachedJobs,
-    backupService.ExportJobDetails,
-    backupService.ImportJobDetails,
-    backupService.ExportHalfMessages,
-    backupService.RestoreHalfMessages,
-  ].map((method) => [method.path, method as unknown as Method]),
-);
 
 const hasLargeBatches = (request: unknown): boolean =>
   isLarge((request as ProduceRequest).batches.reduce((sum, { batch }) => sum + (batch?.body.length ?? 0), 0));
@@ -55,6 +33,8 @@ interface Route {
 export interface TunnelOptions {
   readonly view: Pick<ClusterView, "self" | "featureLevel" | "brokers" | "isAlive">;
   readonly queues: Pick<LocalQueues, "view">;
+  /** This broker answers a method itself unless its row says `isTunnelled`. */
+  readonly methods: MethodTable;
   readonly calls: BrokerCalls;
   readonly streams: BrokerStreams<BrokerInfo>;
 }
@@ -107,9 +87,9 @@ export class Tunnel {
     if (to === undefined || to.nodeId === view.self) return undefined;
     // This broker may be the one that is cut off. It would hold any request until its search for a leader ends, while the client could ask another one.
     if (!view.isAlive(to.nodeId)) throw notConnected(to.nodeId);
-    const method = METHODS.get(path);
-    if (method === undefined) return undefined;
+    const row = this.#options.methods.get(path);
+    if (row?.isTunnelled !== true) return undefined;
     if (view.featureLevel < RELAY_LEVEL) throw relayNotEnabled(view.featureLevel);
-    return { to, method };
+    return { to, method: row.method as Method };
   }
 }

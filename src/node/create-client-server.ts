@@ -1,11 +1,13 @@
 import { awaitNamedIds } from "../api/await-named-ids.js";
-import { methodTable } from "../api/security/method-table.js";
-import { isExempt, usageOf } from "../api/security/method-usage.js";
+import { createMethodTable } from "../api/method-table.js";
 import { PublicServer } from "../api/server.js";
 import { Tunnel } from "../api/tunnel.js";
 import { limits } from "../base/limits.js";
 import { ForwardedCalls } from "../core/links/forwarded-calls.js";
 import type { PeerStreams } from "../core/links/peer-streams.js";
+import { amqpMethods } from "../protocols/amqp/service/amqp-methods.js";
+import { mqttMethods } from "../protocols/mqtt/service/mqtt-methods.js";
+import { halfMessageMethods } from "../protocols/rocketmq/service/half-message-methods.js";
 import type { ClientGuards } from "../server/listener/client-guards.js";
 import { auditChanges } from "../server/listener/grpc/audit-changes.js";
 import { authenticate } from "../server/listener/grpc/authenticate.js";
@@ -29,13 +31,14 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
   const { routing, tunnelStreams, controlPlane, statistics, logins, isRequired, allowPlaintext, authorizer, quotas, connections } = parts;
   const { config, listen, transport, logger, metrics, audit } = context;
   const { view } = routing;
-  const authorization = config.auth.mode === "off" ? [] : [authorize(authorizer, methodTable, routing)];
+  const methods = createMethodTable([...amqpMethods, ...mqttMethods, ...halfMessageMethods]);
+  const authorization = config.auth.mode === "off" ? [] : [authorize(authorizer, methods, routing)];
   const whenDisconnected = (address: string, closed: () => void): void => server.whenDisconnected(address, closed);
-  const usages = { isExempt, usageOf };
-  const quotaStep = enforceQuotas(quotas, usages, whenDisconnected);
-  const idsStep = awaitNamedIds(routing);
+  const quotaStep = enforceQuotas(quotas, methods, whenDisconnected);
+  const idsStep = awaitNamedIds(routing, methods);
   const server: PublicServer = new PublicServer({
     routing,
+    methods,
     connections,
     completeness: controlPlane.completeness.survey,
     statistics: statistics.cluster,
@@ -45,10 +48,10 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
     listen,
     createServer: transport.createClientServer,
     metrics,
-    login: logins && authenticate(logins, { isRequired, allowPlaintext, rules: methodTable, whenDisconnected }),
-    steps: [refusePlaintextSecrets(parts, methodTable), quotaStep, idsStep, ...authorization, auditChanges(audit, methodTable)],
-    forwardedSteps: [enforceQuotasInTunnel(quotas, usages), idsStep, ...authorization],
-    tunnel: new Tunnel({ view, queues: routing.queues, calls: new ForwardedCalls(context.peerClient, view, metrics), streams: tunnelStreams }),
+    login: logins && authenticate(logins, { isRequired, allowPlaintext, rules: methods, whenDisconnected }),
+    steps: [refusePlaintextSecrets(parts, methods), quotaStep, idsStep, ...authorization, auditChanges(audit, methods)],
+    forwardedSteps: [enforceQuotasInTunnel(quotas, methods), idsStep, ...authorization],
+    tunnel: new Tunnel({ view, methods, queues: routing.queues, calls: new ForwardedCalls(context.peerClient, view, metrics), streams: tunnelStreams }),
     limits: {
       recordBytesMax: config.produce.recordBytesMax,
       batchBytesMax: config.produce.batchBytesMax,

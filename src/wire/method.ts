@@ -26,6 +26,9 @@ export interface BidiMethod<Request, Response> extends Method<Request, Response>
   readonly responseStream: true;
 }
 
+/** A method whose message types do not matter. */
+export type AnyMethod = Pick<grpc.MethodDefinition<never, never>, "path" | "requestStream" | "responseStream">;
+
 /** The handlers of a service, as `server.addService` expects them. */
 export type Handlers<Service> = {
   readonly [Name in keyof Service]: Service[Name] extends UnaryMethod<infer Request, infer Response>
@@ -91,12 +94,22 @@ export function service<Service>(name: string, codecs: Codecs<Service> = {}, met
   });
   const definition = Object.fromEntries(methods);
   recipes.set(definition, (other) => service(name, codecs, other));
+  for (const method of Object.values<object>(definition)) servicesByMethod.set(method, definition);
   return definition as Service;
 }
 
 type MethodsOf = (service: string) => Readonly<Record<string, GeneratedMethod>>;
 
 const recipes = new WeakMap<object, (methodsOf: MethodsOf) => unknown>();
+
+const servicesByMethod = new WeakMap<object, grpc.ServiceDefinition>();
+
+/** Returns the definition from `service` that contains the method. */
+export function serviceOf(method: AnyMethod): grpc.ServiceDefinition {
+  const definition = servicesByMethod.get(method);
+  assert(definition !== undefined, "the method belongs to a definition that `service` has returned");
+  return definition;
+}
 
 /** Returns a definition from `service` with other generated codecs. */
 export function redefined<Service extends object>(definition: Service, methodsOf: MethodsOf): Service {

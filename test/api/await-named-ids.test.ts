@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { awaitNamedIds } from "../../src/api/await-named-ids.js";
+import { createMethodTable } from "../../src/api/method-table.js";
 import { ownedId } from "../../src/base/access/producer-owner.js";
 import { ownCall } from "../../src/base/call-context.js";
 import type { ActiveCall } from "../../src/server/listener/grpc/active-call.js";
@@ -13,7 +14,7 @@ const NAMED_ID = 7;
 function laggingBroker(testContext: TestContext) {
   const { view, routing } = linkBrokers(testContext).asked;
   view.isProducerIdReserved = () => false;
-  const step = awaitNamedIds({ ...routing, clock: new FakeClock() });
+  const step = awaitNamedIds({ ...routing, clock: new FakeClock() }, createMethodTable());
   const callOf = (method: string, request: unknown, principal: string | undefined, forwarded = false) =>
     ({ method, request, context: { ...ownCall(() => 60_000), caller: { principal, address: "" }, forwarded } }) as ActiveCall;
   return { view, step, callOf };

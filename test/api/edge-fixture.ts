@@ -2,6 +2,7 @@ import type { TestContext } from "node:test";
 import type { EdgeLimits } from "../../src/api/edge.js";
 import { GrpcRemoteBroker } from "../../src/api/grpc-remote-broker.js";
 import type { Readiness } from "../../src/api/health.js";
+import { createMethodTable } from "../../src/api/method-table.js";
 import { PublicServer } from "../../src/api/server.js";
 import { OLDEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { KIB, MIB } from "../../src/base/limits.js";
@@ -87,6 +88,7 @@ export async function startEdge(context: TestContext, { limits = {}, leaderWaitM
   const statistics = createOwnStatistics({ ...broker, replicas }).cluster;
   const connections = new ConnectionRegistry({ nodeId: broker.view.self, clock, random: broker.random });
   const server = new PublicServer({
+    methods: createMethodTable(),
     routing,
     connections,
     listen: "127.0.0.1:0",

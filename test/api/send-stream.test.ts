@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { isExempt, usageOf } from "../../src/api/security/method-usage.js";
+import { createMethodTable } from "../../src/api/method-table.js";
 import { RELAY_LEVEL } from "../../src/base/feature-level.js";
 import { enforceQuotas } from "../../src/server/listener/grpc/enforce-quotas.js";
 import { fromStatus } from "../../src/wire/status.js";
@@ -11,7 +11,7 @@ import { startEdge } from "./edge-fixture.js";
 /** A broker that leads both partitions of `orders`. Its quotas have a clock that only the test moves. */
 async function start(context: TestContext) {
   const { quotas, ...quotaParts } = createQuotas();
-  const edge = await startEdge(context, { steps: [enforceQuotas(quotas, { isExempt, usageOf }, () => {})] });
+  const edge = await startEdge(context, { steps: [enforceQuotas(quotas, createMethodTable(), () => {})] });
   context.after(() => edge.routing.writer.close());
   edge.view.featureLevel = RELAY_LEVEL;
   edge.view.addTopic("orders", 2);

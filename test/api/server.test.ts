@@ -4,6 +4,7 @@ import { promisify } from "node:util";
 import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { protoPath as healthProtoPath } from "grpc-health-check";
+import { createMethodTable } from "../../src/api/method-table.js";
 import { PublicServer } from "../../src/api/server.js";
 import { noOpMetrics, silentLogger } from "../../src/base/ports.js";
 import { createServer } from "../../src/wire/server/grpc-server.js";
@@ -51,7 +52,13 @@ test("health reports every service as serving only while the broker is ready", a
 test("an address in use is refused with the name of the setting", async (context) => {
   const { server, routing, connections, completeness, statistics, readiness } = await startEdge(context);
   const shared = { routing, connections, completeness, statistics, readiness, metrics: noOpMetrics, logger: silentLogger, limits: defaultLimits };
-  const second = new PublicServer({ ...shared, diskLimits: { percentMax: 85, reserveBytes: 0 }, listen: server.address, createServer });
+  const second = new PublicServer({
+    methods: createMethodTable(),
+    ...shared,
+    diskLimits: { percentMax: 85, reserveBytes: 0 },
+    listen: server.address,
+    createServer,
+  });
   const error = await refusal("INVALID_SETTING", () => second.start());
   assert.match(error.message, /listen/);
 });

@@ -1,10 +1,10 @@
 /** Permissions as a program in any language meets them: with generated stubs, through any broker. Callers without credentials administer this cluster. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { methodTable } from "../../src/api/security/method-table.js";
 import { QuireError } from "../../src/base/errors.js";
 import type { Quire } from "../../src/client/index.js";
 import { fromStatus } from "../../src/wire/status.js";
+import { allMethods } from "../support/all-methods.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { type Message, Stubs } from "../support/stubs.js";
 import { methodExamples } from "./method-examples.js";
@@ -61,7 +61,7 @@ const auditLines = () => [1, 2, 3].flatMap((nodeId) => cluster.logOf(nodeId)).fi
 const leaderOf = async (name: string): Promise<number> => (await ask("AdminService.GetTopic", { name })).topic.partitionStates[0].leaderNodeId - 1;
 
 test("there is an example for every unary method", () => {
-  const unary = [...methodTable].filter(([path, row]) => path.startsWith("/quire.v1.") && !("steps" in row) && !/\/(Watch|Follow)/.test(path));
+  const unary = [...allMethods].filter(([path, row]) => path.startsWith("/quire.v1.") && !("steps" in row) && !/\/(Watch|Follow)/.test(path));
   assert.deepEqual(new Set(methodExamples(0).map(([method]) => method)), new Set(unary.map(([path]) => path.slice("/quire.v1.".length).replace("/", "."))));
 });
 

@@ -16,7 +16,7 @@ import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
 import { stepRefusal } from "../security/authorize-step.js";
 import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../security/authorship.js";
-import { streamSteps } from "../security/method-table.js";
+import { toWork } from "../security/needs.js";
 import { count, integer, queueGroupName, topicName } from "../validate.js";
 import { newestQueueNamed, queueNamed } from "./queue-fields.js";
 import { settingsIn } from "./settings-in.js";
@@ -106,7 +106,7 @@ export async function renewLeases(edge: Edge, { workers }: messages.RenewLeasesR
   count(workers, "workers", 1, RENEWALS_MAX);
   const { queues } = edge;
   for (const worker of workers) {
-    if (queues.view.group(worker.queueId) === undefined || stepRefusal(context, streamSteps.Work.open, worker, edge) !== undefined) continue;
+    if (queues.view.group(worker.queueId) === undefined || stepRefusal(context, toWork, worker, edge) !== undefined) continue;
     queues.queue(worker.queueId).renew(worker.workerId);
   }
   return {};

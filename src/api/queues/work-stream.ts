@@ -10,7 +10,7 @@ import type { Init } from "../../wire/messages/messages.js";
 import type { SettlementMessage, SettlementResult, WorkOpen, WorkRequest, WorkResponse } from "../../wire/messages/queue-messages.js";
 import { type Edge, refused } from "../edge.js";
 import { authorizeStream } from "../security/authorize-step.js";
-import { streamSteps } from "../security/method-table.js";
+import { toWork } from "../security/needs.js";
 import { count, integer, memberIdField, offsetField, partitionNumber, refuseField, required } from "../validate.js";
 import { descriptionField, leaseMsField, queueIdField, resultFields } from "./queue-fields.js";
 import { resultList, weightOf } from "./result-fields.js";
@@ -153,7 +153,7 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
     this.leaseMs = leaseMsField(leaseMs, "open.lease_ms", queueLimits.leaseMs);
     this.description = descriptionField(description, "open.description");
     const queue = this.#edge.queues.queue(queueIdField(queueId, "open.queue_id"));
-    authorizeStream(this.#stream, streamSteps.Work.open, { queueId }, this.#edge);
+    authorizeStream(this.#stream, toWork, { queueId }, this.#edge);
     this.#stream.list(queueSubscription(queue.info));
     this.#queue = queue;
     attachWorker(queue, this);

@@ -9,16 +9,36 @@ import { TENANT_DEFAULTS } from "../../base/queues/tenant-limits.js";
 import type { ConfigureQueue } from "../../core/cluster/queue-info.js";
 import { toChangeOwnedGroup, toDrainOwnedGroup, toUseOwnedGroup } from "../../server/routing/owner-permissions.js";
 import type { Routing } from "../../server/routing/routing.js";
+import type { JoinEnter } from "../../wire/messages/group-messages.js";
+import type { ProduceBatch } from "../../wire/messages/messages.js";
 import type { ProgressMessage } from "../../wire/messages/transaction-messages.js";
 import { parseJobToken } from "../queues/job-token.js";
 
 /** Resolves the ids in requests to names. */
 export type Lookup = Pick<Routing, "view" | "queues">;
 
+/** Returns the permissions that a request, or a step of a stream, needs. */
+export type Needs<Request> = (request: Request, lookup: Lookup, caller: Caller) => readonly Permission[];
+
 export const onTopic = (operation: Operation, name: string): Permission => ({ operation, resource: "topic", name });
 export const onGroup = (operation: Operation, name: string): Permission => ({ operation, resource: "group", name });
 export const onProducer = (name: string): Permission => ({ operation: "write", resource: "producer", name });
 export const onCluster = (operation: Operation): Permission => ({ operation, resource: "cluster", name: "" });
+
+/** Every user may call the method. */
+export const anyUser = (): Permission[] => [];
+/** Every user may call the method, and its handler leaves out what the user may not see. */
+export const filtered = (): Permission[] => [];
+/**
+ * The handler passes the call's `session` to functions that check permissions and charge quotas, such as those of `routing/streams`. For a stream, the pipeline
+ * only logs the caller in and counts its connection, unless the row has a `usage`.
+ */
+export const bySession = (): Permission[] => [];
+export const describesCluster = (): Permission[] => [onCluster("describe")];
+export const altersCluster = (): Permission[] => [onCluster("alter")];
+
+/** Users who change the replicas of their topic may follow its moves. */
+export const toListMoves = (topic: string | undefined): Permission => (topic ? onTopic("describe", topic) : onCluster("describe"));
 
 export interface QueueName {
   readonly topic: string;
@@ -61,6 +81,21 @@ export const toListJobs = ({ topic, group, via }: QueueName): Permission[] => [
 export function asProducer({ view }: Lookup, producerId: number): Permission[] {
   const name = producerId === 0 ? undefined : view.producerName(producerId);
   return name === undefined ? [] : [{ ...onProducer(name), via: `id ${producerId}` }];
+}
+
+export const toProduce = ({ topic, batch }: ProduceBatch, lookup: Lookup): Permission[] => [
+  onTopic("write", topic),
+  ...asProducer(lookup, batch?.producerId ?? 0),
+];
+
+export const toSubscribe = ({ topic }: { readonly topic: string }): Permission[] => [onTopic("read", topic)];
+
+export const toWork = ({ queueId }: { readonly queueId: number }, lookup: Lookup): Permission[] => onJobs("read", queueOf(lookup, queueId), lookup);
+
+/** A pattern also matches topics that are created later, so it needs the permission for all names that begin like it. */
+export function toEnter({ group, topics, pattern }: JoinEnter): Permission[] {
+  const names = pattern === "" ? topics : [pattern.replace(/\*.*/s, "*")];
+  return [onGroup("read", group), ...names.map((name) => onTopic("read", name))];
 }
 
 /** The handlers refuse the jobs of a deleted group one by one, so that the others count. @throws QuireError NOT_READY as `queueOf` */

@@ -60,7 +60,7 @@ export async function addProgress(edge: Edge, request: messages.AddProgressReque
 }
 
 export function endTransaction(edge: Edge, request: messages.EndTransactionRequest, context: CallContext): Promise<Init<messages.EndTransactionResponse>> {
-  // `methodTable` makes every abort without participants a change.
+  // The row of the method makes every abort without participants a change.
   const isAudited = !request.commit && request.participants.length === 0;
   return endAs(edge, request, context, isAudited ? undefined : transactionService.EndTransaction.path);
 }

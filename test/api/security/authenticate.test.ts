@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { methodTable } from "../../../src/api/security/method-table.js";
+import { createMethodTable } from "../../../src/api/method-table.js";
 import type { Reason } from "../../../src/base/errors.js";
 import { MIB } from "../../../src/base/limits.js";
 import type { ActiveCall } from "../../../src/server/listener/grpc/active-call.js";
@@ -27,14 +27,14 @@ async function start(context: TestContext, options: Partial<AuthenticateOptions>
       closedConnections += 1;
       closed();
     });
-  const step = authenticate(fixture.logins, { isRequired: true, allowPlaintext: true, rules: methodTable, whenDisconnected, ...options });
+  const step = authenticate(fixture.logins, { isRequired: true, allowPlaintext: true, rules: createMethodTable(), whenDisconnected, ...options });
   /** What the step learns about the connections of the next calls, which really have no TLS. */
   const pretended: { connection?: ConnectionSecurity } = {};
   const login: typeof step = (call) => {
     if (pretended.connection !== undefined) setConnection(call.headers, pretended.connection);
     return step(call);
   };
-  const edge = await startEdge(context, { login, steps: [refusePlaintextSecrets({ allowPlaintext: false }, methodTable)], limits: { streamsMax: 10 } });
+  const edge = await startEdge(context, { login, steps: [refusePlaintextSecrets({ allowPlaintext: false }, createMethodTable())], limits: { streamsMax: 10 } });
   const whoIs = async (metadata: Record<string, string> = {}): Promise<string> => {
     const { user, credential } = await edge.stubs.ask("SecurityService.GetCaller", {}, { metadata });
     return `${user} ${credential}`;
@@ -157,7 +157,7 @@ test("every unary call that waits for records ends when its token is revoked", a
   const fixture = new LoginFixture();
   await fixture.setPassword("alice", "a secret");
   const { id, secret } = fixture.createToken("alice");
-  const login = authenticate(fixture.logins, { isRequired: true, allowPlaintext: true, rules: methodTable, whenDisconnected: () => {} });
+  const login = authenticate(fixture.logins, { isRequired: true, allowPlaintext: true, rules: createMethodTable(), whenDisconnected: () => {} });
   const calls: ActiveCall[] = [];
   const hold = (call: ActiveCall): Promise<void> => new Promise(() => calls.push(call));
   const { stubs } = await startEdge(context, { login, steps: [hold] });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Metadata } from "@grpc/grpc-js";
-import { isExempt, usageOf } from "../../../src/api/security/method-usage.js";
+import { createMethodTable } from "../../../src/api/method-table.js";
 import { ActiveCall } from "../../../src/server/listener/grpc/active-call.js";
 import { enforceQuotas } from "../../../src/server/listener/grpc/enforce-quotas.js";
 import { copyService } from "../../../src/wire/services.js";
@@ -13,7 +13,7 @@ import { message, results } from "../produce-messages.js";
 /** A broker whose quotas have a clock of their own, which only the test moves. */
 async function start(context: TestContext) {
   const parts = createQuotas();
-  const step = enforceQuotas(parts.quotas, { isExempt, usageOf }, (address, closed) => edge.server.whenDisconnected(address, closed));
+  const step = enforceQuotas(parts.quotas, createMethodTable(), (address, closed) => edge.server.whenDisconnected(address, closed));
   const edge: Awaited<ReturnType<typeof startEdge>> = await startEdge(context, { steps: [step], limits: { streamHeartbeatMs: 40 } });
   edge.view.addTopic("orders", 1);
   return { ...edge, ...parts, replica: edge.lead("orders", 0) };
@@ -111,7 +111,7 @@ test("the first of the copies that were admitted together keeps its turn, althou
   const received = { getPath: () => copyService.ReadCopy.path, getPeer: () => "client", metadata: new Metadata(), sendMetadata() {} };
   const admit = async (): Promise<ActiveCall> => {
     const call = new ActiveCall(received, { isStream: false, request: {}, remainingMs: () => 10_000 });
-    await enforceQuotas(quotas, { isExempt, usageOf }, () => {})(call);
+    await enforceQuotas(quotas, createMethodTable(), () => {})(call);
     return call;
   };
   const [first, second] = [await admit(), await admit()];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { methodTable } from "../../../src/api/security/method-table.js";
+import { createMethodTable } from "../../../src/api/method-table.js";
 import type { AccessRule } from "../../../src/base/access/access.js";
 import { checkPermissions } from "../../../src/base/access/check-permissions.js";
 import { ownCall } from "../../../src/base/call-context.js";
@@ -33,7 +33,7 @@ test("a general call that deletes messages needs the permission of the owner's c
     const owner = userWith({ resource: "queue", deny: false }, { resource: "cluster", deny: false });
     type User = typeof plain;
     const ask = async (method: string, { permissions, caller }: User): Promise<void> => {
-      const row = methodTable.get(`/quire.v1.QueueService/${method}`);
+      const row = createMethodTable().get(`/quire.v1.QueueService/${method}`);
       assert.ok(row !== undefined && "needs" in row);
       checkPermissions(permissions, row.needs({ topic: "q", group: "amqp", settings: { paused: true } } as never, routing, caller));
     };

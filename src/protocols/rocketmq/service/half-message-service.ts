@@ -1,10 +1,14 @@
-/** The RPCs with which operators see and decide half messages. */
+/** The RPCs with which operators see, decide, back up and restore half messages. */
 
+import { parsePartition } from "../../../api/backup-service.js";
 import type { Edge } from "../../../api/edge.js";
 import { decodePageToken, encodePageToken } from "../../../api/page-token.js";
-import { integerOr, oneOf, refuseField, topicName } from "../../../api/validate.js";
+import { integer, integerOr, offsetField, oneOf, refuseField, required, topicName } from "../../../api/validate.js";
 import { type CallContext, maySee } from "../../../base/call-context.js";
+import { limits } from "../../../base/limits.js";
+import { checkJobFeaturesEnabled } from "../../../base/refusals.js";
 import { checkReady } from "../../../server/routing/topics.js";
+import type * as backup from "../../../wire/messages/backup-messages.js";
 import type { Empty, Init } from "../../../wire/messages/messages.js";
 import type * as messages from "../../../wire/messages/transaction-messages.js";
 import { halfLimits, partitionOfTransaction } from "../state/half-messages-port.js";
@@ -47,5 +51,20 @@ export async function decideHalfMessage(edge: Edge, request: messages.DecideHalf
     refuseField("transaction_id", `is ${JSON.stringify(transactionId.slice(0, 100))}`, 'use a transaction id from "quire half-message list", not a message id');
   }
   await half.decideHalfMessage(edge, topic, { transactionId, outcome }, context);
+  return {};
+}
+
+export async function exportHalfMessages(edge: Edge, request: backup.ExportHalfMessagesRequest): Promise<Init<backup.ExportHalfMessagesResponse>> {
+  const at = parsePartition(required(request.partition, "partition"), "partition");
+  const [capture, position] = [offsetField(request.capture, "capture"), offsetField(request.position, "position")];
+  checkJobFeaturesEnabled(edge.view, "half messages");
+  return await edge.dataPlane.backup.exportHalfMessages(at, capture, position);
+}
+
+export async function restoreHalfMessages(edge: Edge, request: backup.RestoreHalfMessagesRequest): Promise<Empty> {
+  const at = parsePartition(required(request.partition, "partition"), "partition");
+  const write = { page: request.page, number: offsetField(request.number, "number"), untilMs: integer(request.untilMs, "until_ms", 0, limits.timestampMsMax) };
+  checkJobFeaturesEnabled(edge.view, "half messages");
+  await edge.dataPlane.backup.restoreHalfMessages(at, write);
   return {};
 }

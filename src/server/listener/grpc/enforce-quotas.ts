@@ -7,7 +7,7 @@ import type { Meter, Usage } from "../../security/quotas/meter.js";
 import type { Quotas } from "../../security/quotas/quotas.js";
 import type { ActiveCall, CallStep } from "./active-call.js";
 import { clientIdOf } from "./client-id.js";
-import { type MethodUsage, type MethodUsages, NEVER_WAITS } from "./method-rules.js";
+import { type MethodUsage, NEVER_WAITS, type QuotaRules, usageOf } from "./method-rules.js";
 import { StreamQuota } from "./stream-quota.js";
 
 /** The part of its deadline that a call keeps for its work: one half, up to this time. */
@@ -19,13 +19,13 @@ type WhenDisconnected = (address: string, closed: () => void) => void;
 
 /** Delays or refuses the calls of clients that exceed their quotas. Forwarded requests do not pass this step, because they were counted where they arrived. */
 export const enforceQuotas =
-  (quotas: Quotas, usages: MethodUsages, whenDisconnected: WhenDisconnected): CallStep =>
+  (quotas: Quotas, rules: QuotaRules, whenDisconnected: WhenDisconnected): CallStep =>
   (call) => {
-    if (!call.isStream && (quotas.isEmpty || usages.isExempt(call.method))) return undefined;
+    if (!call.isStream && (quotas.isEmpty || rules.get(call.method)?.isExempt === true)) return undefined;
     const throttled = (throttle: Throttle): void => call.sendHeaders(throttleHeaders(throttle));
     const meter = countConnection(call, quotas, whenDisconnected, throttled);
     const isBidi = call.isStream && call.request === undefined;
-    const usage = usages.usageOf(call.method, isBidi);
+    const usage = usageOf(rules.get(call.method), isBidi);
     if (call.isStream) paceStream(call, quotas, meter, isBidi ? usage : NEVER_WAITS);
     if (isBidi || !meter.isLimited) return undefined;
     const { signal } = call.context;
@@ -57,11 +57,11 @@ function countConnection(call: ActiveCall, quotas: Quotas, whenDisconnected: Whe
 
 /** Paces a bidirectional stream that another broker passes on for a client. That broker has counted the connection. */
 export const enforceQuotasInTunnel =
-  (quotas: Quotas, usages: MethodUsages): CallStep =>
+  (quotas: Quotas, rules: QuotaRules): CallStep =>
   (call) => {
     if (!isTunnelled(call.headers)) return;
     const meter = quotas.meter({ user: call.context.caller.principal, clientId: clientIdOf(call) });
-    paceStream(call, quotas, meter, usages.usageOf(call.method, true));
+    paceStream(call, quotas, meter, usageOf(rules.get(call.method), true));
   };
 
 function paceStream(call: ActiveCall, { room }: Quotas, meter: Meter, usage: MethodUsage): void {

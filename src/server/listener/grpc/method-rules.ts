@@ -1,4 +1,4 @@
-/** The tables in which a protocol over gRPC describes its methods to the steps of this folder. */
+/** The rules with which a protocol over gRPC describes its methods to the steps of this folder. */
 import type { Permission } from "../../../base/access/access.js";
 import type { Caller } from "../../../base/call-context.js";
 import type { Usage } from "../../security/quotas/meter.js";
@@ -19,6 +19,9 @@ export interface CallRule<Request, Lookup> {
   /** Returns further fields for the audit log, from the answer to a successful change. */
   readonly changed?: (answer: never) => object;
 }
+
+/** The `change` of a request that contains neither secrets nor records. */
+export const whole = (request: object): object => request;
 
 /** The rule of a bidirectional stream. Its handler checks each message. */
 export interface StreamRule {
@@ -42,19 +45,33 @@ export interface Amount {
   readonly bytes: number;
 }
 
-export interface MethodUsage {
+export interface MethodUsage<Request = unknown, Response = unknown> {
   /** Returns what a request or a message of the client uses. Undefined for a message that never waits. */
-  request(message: unknown): Usage | undefined;
+  request(message: Request): Usage | undefined;
   /** Returns the records in a response. */
-  response?(message: unknown): Amount | undefined;
+  response?(message: Response): Amount | undefined;
   /** Whether the response waits for its own turn, because clients make many such calls at once. It may be refused, so the call must change nothing. */
   readonly pacesResponse?: boolean;
 }
 
-export const NEVER_WAITS: MethodUsage = { request: () => undefined };
-
-export interface MethodUsages {
-  /** Whether no quota delays or refuses this unary method. */
-  isExempt(method: string): boolean;
-  usageOf(method: string, isBidi: boolean): MethodUsage;
+export interface QuotaRule<Request = unknown, Response = unknown> {
+  /** See `usageOf` for the default. */
+  readonly usage?: MethodUsage<Request, Response>;
+  /**
+   * Whether no quota delays or refuses this unary method. Most such calls finish work that was admitted earlier: a delay would end leases, or keep a
+   * transaction open, for which other readers wait.
+   */
+  readonly isExempt?: boolean;
 }
+
+/** By the path of their method. */
+export type QuotaRules = ReadonlyMap<string, QuotaRule>;
+
+export const NEVER_WAITS: MethodUsage = { request: () => undefined };
+const ONE_REQUEST: MethodUsage = { request: () => ({ requestsPerSecond: 1 }) };
+
+/**
+ * By default, a call is one request, and the messages of a bidirectional stream never wait: they keep sessions and leases alive, or finish work, and a wait would
+ * also hold up the heartbeats behind them.
+ */
+export const usageOf = (rule: QuotaRule | undefined, isBidi: boolean): MethodUsage => rule?.usage ?? (isBidi ? NEVER_WAITS : ONE_REQUEST);

@@ -5,7 +5,6 @@ import { Metadata } from "@grpc/grpc-js";
 import { silentLogger } from "../../../../src/base/ports.js";
 import { ActiveCall } from "../../../../src/server/listener/grpc/active-call.js";
 import { enforceQuotas } from "../../../../src/server/listener/grpc/enforce-quotas.js";
-import { NEVER_WAITS } from "../../../../src/server/listener/grpc/method-rules.js";
 import { ServerStream } from "../../../../src/server/listener/grpc/server-stream.js";
 import { createQuotas } from "../../../support/quotas.js";
 
@@ -19,7 +18,7 @@ test("the session of a server stream obeys a quota that is set later, and the ne
   const received = { getPath: () => "/toy/Follow", getPeer: () => "client:1", metadata: new Metadata(), sendMetadata() {} };
   const call = new ActiveCall(received, { isStream: true, request: {}, remainingMs: () => Number.POSITIVE_INFINITY });
   const stream = new ServerStream(Object.assign(new Writable({ objectMode: true, write }), received), call, { clock, logger: silentLogger });
-  await enforceQuotas(quotas, { isExempt: () => false, usageOf: () => NEVER_WAITS }, () => {})(call);
+  await enforceQuotas(quotas, new Map([[call.method, { usage: { request: () => undefined } }]]), () => {})(call);
   stream.serve({ writable() {}, closed() {} }, 1_000);
   let opened = 0;
   const outflow = stream.session.outflow(() => ++opened);

@@ -1,0 +1,64 @@
+import type { ServiceDefinition } from "@grpc/grpc-js";
+import { assert } from "../base/assert.js";
+import type { CallPipeline } from "../server/listener/grpc/call-pipeline.js";
+import { serviceOf } from "../wire/method.js";
+import { loadedService } from "../wire/server/loaded-service.js";
+import type { RpcServer } from "../wire/transport.js";
+import type { MethodRow, MethodTable } from "./method-row.js";
+import { adminMethods, clusterMethods, operationsMethods } from "./methods/admin-methods.js";
+import { backupMethods, copyMethods } from "./methods/backup-methods.js";
+import { groupMethods, transactionMethods } from "./methods/group-methods.js";
+import { peerMethods } from "./methods/peer-methods.js";
+import { queueMethods } from "./methods/queue-methods.js";
+import { fetchMethods, produceMethods } from "./methods/record-methods.js";
+import { securityMethods } from "./methods/security-methods.js";
+import { connectionMethods, statisticsMethods } from "./methods/statistics-methods.js";
+import type { ServerEdge } from "./server-edge.js";
+
+/** Reflection lists the services in this order. */
+const CORE_ROWS: readonly MethodRow[] = [
+  ...produceMethods,
+  ...fetchMethods,
+  ...groupMethods,
+  ...queueMethods,
+  ...transactionMethods,
+  ...clusterMethods,
+  ...adminMethods,
+  ...operationsMethods,
+  ...copyMethods,
+  ...backupMethods,
+  ...statisticsMethods,
+  ...securityMethods,
+  ...connectionMethods,
+  ...peerMethods,
+];
+
+/** Returns the rows of the core together with those of the protocols. */
+export function createMethodTable(protocolRows: readonly MethodRow[] = []): MethodTable {
+  const rows = [...CORE_ROWS, ...protocolRows];
+  const table = new Map(rows.map((row) => [row.method.path, row]));
+  assert(table.size === rows.length, "no method has two rows");
+  return table;
+}
+
+/** Returns the rows that the server for clients or the one for brokers has. */
+export const rowsFor = (server: "clients" | "brokers", table: MethodTable): MethodRow[] =>
+  [...table.values()].filter(({ onlyFor = server }) => onlyFor === server);
+
+/** Returns the full names of the services to which the rows belong. */
+export const serviceNames = (rows: readonly MethodRow[]): string[] => [...new Set(rows.map(({ method: { path } }) => path.slice(1, path.lastIndexOf("/"))))];
+
+/** Adds the methods of the rows to a server. It answers the other methods of their services with UNIMPLEMENTED. */
+export function addMethods(server: Pick<RpcServer, "addService">, rows: readonly MethodRow[], edge: ServerEdge, calls: CallPipeline): void {
+  const handlers = new Map(rows.map(({ method, handler }) => [method.path, handler(calls, edge)]));
+  for (const service of new Set(rows.map(({ method }) => serviceOf(method)))) {
+    const served = Object.entries<ServiceDefinition[string]>(loadedService(service)).flatMap(([name, method]) => {
+      const handler = handlers.get(method.path);
+      return handler === undefined ? [] : [{ name, method, handler }];
+    });
+    server.addService(
+      Object.fromEntries(served.map(({ name, method }) => [name, method])),
+      Object.fromEntries(served.map(({ name, handler }) => [name, handler])),
+    );
+  }
+}

@@ -1,0 +1,55 @@
+import type { Permission } from "../../base/access/access.js";
+import type { ConnectionDescription } from "../../base/connections/connection-description.js";
+import { shortened } from "../../base/shown.js";
+import type { GetHistoryRequest } from "../../wire/messages/statistics-messages.js";
+import { connectionService, statisticsService } from "../../wire/services.js";
+import { closeConnection, listConnections } from "../connections/connection-service.js";
+import { LOOKUP_MS, type MethodRow, unary } from "../method-row.js";
+import { altersCluster, describesCluster, filtered, onCluster, onGroup, onQueue, onTopic } from "../security/needs.js";
+import {
+  getClusterStatistics,
+  getHistory,
+  listGroupStatistics,
+  listPartitionStatistics,
+  listQueueStatistics,
+  listTopicStatistics,
+} from "../statistics-service.js";
+
+export const statisticsMethods: readonly MethodRow[] = [
+  unary(statisticsService.GetClusterStatistics, { deadlineMs: LOOKUP_MS, writes: false, needs: describesCluster, handle: getClusterStatistics }),
+  unary(statisticsService.ListTopicStatistics, { deadlineMs: LOOKUP_MS, writes: false, needs: filtered, handle: listTopicStatistics }),
+  unary(statisticsService.ListPartitionStatistics, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: ({ topic }) => [onTopic("describe", topic)],
+    handle: listPartitionStatistics,
+  }),
+  unary(statisticsService.ListGroupStatistics, {
+    deadlineMs: LOOKUP_MS,
+    writes: false,
+    needs: ({ topic }) => (topic === "" ? [] : [onTopic("describe", topic)]),
+    handle: listGroupStatistics,
+  }),
+  unary(statisticsService.ListQueueStatistics, { deadlineMs: LOOKUP_MS, writes: false, needs: filtered, handle: listQueueStatistics }),
+  unary(statisticsService.GetHistory, { deadlineMs: LOOKUP_MS, writes: false, needs: toGetHistory, handle: getHistory }),
+];
+
+export const connectionMethods: readonly MethodRow[] = [
+  unary(connectionService.ListConnections, { deadlineMs: LOOKUP_MS, writes: false, needs: describesCluster, handle: listConnections }),
+  unary(connectionService.CloseConnection, {
+    deadlineMs: LOOKUP_MS,
+    writes: true,
+    needs: altersCluster,
+    change: ({ id }) => ({ id: shortened(id) }),
+    // The id alone would say nothing to a later reader, because the connection is gone.
+    changed: ({ connection: { protocol, address, user, clientId } }: { readonly connection: ConnectionDescription }) => ({ protocol, address, user, clientId }),
+    handle: closeConnection,
+  }),
+];
+
+function toGetHistory(request: GetHistoryRequest): Permission[] {
+  if (request.subject === "topic") return [onTopic("describe", request.topic)];
+  if (request.subject === "group") return [onGroup("describe", request.group)];
+  if (request.subject === "kafkaGroup") return [onGroup("describe", request.kafkaGroup)];
+  return request.subject === "queue" ? onQueue("describe", request.queue) : [onCluster("describe")];
+}
