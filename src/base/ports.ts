@@ -2,7 +2,7 @@
  * Interfaces that a real process and the simulation implement differently. Only their implementations may read the system's clock, draw random numbers or set
  * timers; the linter enforces this.
  */
-import type { LabelValues, MetricName } from "./metrics/metrics.js";
+import type { CoreMetrics, LabelValues, MetricName, MetricTable } from "./metrics/metrics.js";
 
 /** A timer that a `Clock` has started. `cancel` prevents all further calls to the timer's function. */
 export interface Timer {
@@ -105,15 +105,15 @@ export interface Histogram {
  * The metrics of one broker, which `metrics.ts` declares. On hot paths, get a counter or histogram once, in the constructor: getting it may allocate memory,
  * but `add` and `record` do not. Gauges and totals are read only when metrics are collected, so ten thousand partitions cost nothing in between.
  */
-export interface Metrics {
-  counter<Name extends MetricName<"counter">>(name: Name, labels: LabelValues<Name>): Counter;
-  histogram<Name extends MetricName<"histogram">>(name: Name, labels: LabelValues<Name>): Histogram;
+export interface Metrics<Table extends MetricTable = CoreMetrics> {
+  counter<Name extends MetricName<"counter", Table>>(name: Name, labels: LabelValues<Name, Table>): Counter;
+  histogram<Name extends MetricName<"histogram", Table>>(name: Name, labels: LabelValues<Name, Table>): Histogram;
   /** Stops exporting one series of a histogram, because its subject no longer exists. */
-  removeHistogram<Name extends MetricName<"histogram">>(name: Name, labels: LabelValues<Name>): void;
+  removeHistogram<Name extends MetricName<"histogram", Table>>(name: Name, labels: LabelValues<Name, Table>): void;
   /** Registers a function that reports the current value of each time series. */
-  gauge<Name extends MetricName<"gauge">>(name: Name, read: (report: (value: number, labels: LabelValues<Name>) => void) => void): void;
+  gauge<Name extends MetricName<"gauge", Table>>(name: Name, read: (report: (value: number, labels: LabelValues<Name, Table>) => void) => void): void;
   /** Like `gauge`, for a counter whose totals are kept elsewhere. Each reported value is the total since the broker started. */
-  total<Name extends MetricName<"counter">>(name: Name, read: (report: (value: number, labels: LabelValues<Name>) => void) => void): void;
+  total<Name extends MetricName<"counter", Table>>(name: Name, read: (report: (value: number, labels: LabelValues<Name, Table>) => void) => void): void;
 }
 
 export const noOpMetrics: Metrics = {

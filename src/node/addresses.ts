@@ -7,13 +7,13 @@ import { QuireError } from "../base/errors.js";
 import { type NodeId, nodeId } from "../base/ids.js";
 import type { FoundingPeer } from "../core/cluster/formation/peer-list.js";
 import type { BrokerInfo } from "../core/cluster/view.js";
-import { AMQP_MANAGEMENT, type ConfiguredListener, listenersOn, type ProtocolName } from "../server/config/listeners.js";
+import { type ConfiguredListener, listenersOn, managementPortsOn } from "../server/config/listeners.js";
 import type { Config } from "../server/config/settings.js";
 import type { BrokerPorts } from "./broker-ports.js";
 import type { HeldPorts } from "./held-ports.js";
 
 export interface ListenerAddresses {
-  readonly name: ProtocolName;
+  readonly name: string;
   readonly listen: string;
   readonly advertise: string;
 }
@@ -38,7 +38,7 @@ export async function resolveAddresses(config: Config, freeAddress: BrokerPorts[
     const free = await freeAddress(`${name}.listen`, wanted, held);
     listeners.push({ name, listen: free, advertise: advertisedAddress(config, { listen: free, advertise }) });
   }
-  if (config.amqp.managementListen !== "off") await freeAddress(AMQP_MANAGEMENT.setting, config.amqp.managementListen);
+  for (const port of managementPortsOn(config)) await freeAddress(port.setting, port.listen);
   const listed = config.peers.find((peer) => peer.nodeId === config.nodeId)?.address;
   const peerAdvertise = config.peerAdvertise || listed || peerListen;
   const self: NodeId = nodeId(config.nodeId);

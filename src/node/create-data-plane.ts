@@ -6,6 +6,8 @@ import type { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import type { ProducerUses } from "../core/cluster/producer-uses.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
+import { kafkaConfig } from "../protocols/kafka/model/kafka-settings.js";
+import { mqttConfig } from "../protocols/mqtt/model/mqtt-settings.js";
 import type { BrokerContext } from "./broker-context.js";
 import { recordCodec } from "./record-codec.js";
 
@@ -31,7 +33,7 @@ export function createDataPlane({ config, disk, ports, metrics, logger }: Broker
     hasRoomAt,
     recordBytesMax: config.produce.recordBytesMax,
     batchBytesMax: config.produce.batchBytesMax,
-    strictMqttMessages: config.mqtt.strictMessages,
+    strictMqttMessages: mqttConfig(config).strictMessages,
     inflightBytesMax: config.produce.inflightBytesMax,
     fetchWaitersMax: config.streams.perBrokerMax,
     producerEpoch: (producerId) => parts.producerUses.note(producerId)?.epoch,
@@ -46,9 +48,9 @@ export function createDataPlane({ config, disk, ports, metrics, logger }: Broker
     metrics,
     settings: config,
     kafkaGroupSettings: {
-      initialRebalanceDelayMs: config.kafka.initialRebalanceDelayMs,
+      initialRebalanceDelayMs: kafkaConfig(config).initialRebalanceDelayMs,
       offsetsRetentionMs: config.groups.expireMs,
-      sessionTimeoutMs: config.kafka.sessionTimeoutMs,
+      sessionTimeoutMs: kafkaConfig(config).sessionTimeoutMs,
     },
   });
 }

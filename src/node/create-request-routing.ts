@@ -11,6 +11,8 @@ import { ForwardedCalls } from "../core/links/forwarded-calls.js";
 import { dialledPipe } from "../core/links/peer-pipes.js";
 import type { PeerStreams } from "../core/links/peer-streams.js";
 import type { ReplicaManager } from "../core/replica/replica-ports.js";
+import { amqpConfig } from "../protocols/amqp/model/amqp-settings.js";
+import { mqttConfig } from "../protocols/mqtt/model/mqtt-settings.js";
 import { createRouting, type Routing } from "../server/routing/routing.js";
 import { RuleWaivers } from "../server/security/rule-waivers.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -49,15 +51,15 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
       transactions: dataPlane.transactions,
       accessAdmin: controlPlane.controller,
       amqpAdmin: controlPlane.controller,
-      amqpConfirmNeeds: config.amqp.confirmNeeds,
+      amqpConfirmNeeds: amqpConfig(config).confirmNeeds,
       operationsAdmin: { ...controlPlane.controller, store: parts.tiers?.keeper.admin },
       clock,
       time: disk.time,
       administrators: config.auth.administrators,
       relay: { pipeTo: (broker) => dialledPipe(parts.relayStreams, broker, "Relay"), electionTimeoutMs: config.timing.electionTimeoutMs },
       mqttBroker: {
-        strictMessages: config.mqtt.strictMessages,
-        emojiNames: config.mqtt.emojiNames,
+        strictMessages: mqttConfig(config).strictMessages,
+        emojiNames: mqttConfig(config).emojiNames,
         partitions: dataPlane.partitions,
         records: recordCodec,
         retained: dataPlane.retained,
@@ -69,7 +71,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
       brokerMetrics: metrics,
       audit,
       waivers: config.auth.strictRules ? undefined : new RuleWaivers(audit, logger.child({ part: "rules" })),
-      suspendedRouteMs: config.amqp.suspendedRouteMs,
+      suspendedRouteMs: amqpConfig(config).suspendedRouteMs,
     },
     {
       connect: (broker, context) => new GrpcRemoteBroker(calls, broker, context),

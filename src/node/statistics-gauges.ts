@@ -25,7 +25,11 @@ export function addStatisticsGauges(metrics: Metrics, { view, traffic, statistic
   addDiskGauges(metrics, report);
   addUploadGauges(metrics, report);
   addQueueMetrics(metrics, () => statistics.own.latest()?.queues ?? []);
-  addLagGauges(metrics, "quire_group", () => statistics.own.latest()?.lags, clock);
+  addLagGauges(
+    (suffix, read) => metrics.gauge(`quire_group_${suffix}`, read),
+    () => statistics.own.latest()?.lags,
+    clock,
+  );
   metrics.gauge("quire_problems", (each) => {
     // A broker that starts is not connected yet, and would report all others as down.
     if (!view.ready || (view.controller !== undefined && view.controller !== view.self)) return;

@@ -1,7 +1,7 @@
 import { refuse } from "../client/options/option-checks.js";
-import { isListenerAddress, listeners, type ProtocolName } from "../server/config/listeners.js";
-import { resolve } from "../server/config/resolve.js";
-import { type Config, flagOf, type SettingName, settingNames } from "../server/config/settings.js";
+import { listeners, resolve } from "../node/settings.js";
+import { isListenerAddress } from "../server/config/listeners.js";
+import { type Config, flagOf, type SettingName } from "../server/config/settings.js";
 
 const CLIENT_PORT = 9701;
 const PEER_PORT = 9801;
@@ -26,18 +26,18 @@ const FIXED = /^(nodeId|dataFolder|listen|advertise|peerListen|peerAdvertise|pee
 export const hostOf = (nodeId: number): string => `broker-${nodeId}.invalid`;
 
 /** Returns the flags that turn listeners on at their usual ports. */
-export const listenerFlags = (host: string, protocols: readonly ProtocolName[]): Record<string, string> =>
+export const listenerFlags = (host: string, protocols: readonly string[]): Record<string, string> =>
   Object.fromEntries(listeners.filter(({ name }) => protocols.includes(name)).map(({ name, usualPort }) => [`${name}-listen`, `${host}:${usualPort}`]));
 
 /** Returns the configuration of each broker. @throws QuireError INVALID_SETTING */
-export function brokerConfigs(brokers: number, settings: object, protocols: readonly ProtocolName[] = []): Config[] {
+export function brokerConfigs(brokers: number, settings: object, protocols: readonly string[] = []): Config[] {
   const file = { name: "settings", origin: "option settings", content: settings };
   const ids = Array.from({ length: brokers }, (_, at) => at + 1);
   const given = namesIn(settings);
-  const fixed = given.find((name) => FIXED.test(name) || isListenerAddress(name));
+  const fixed = given.find((name) => FIXED.test(name) || isListenerAddress(listeners, name));
   if (fixed !== undefined)
     refuse("settings", `settings has ${fixed}, which a test cluster cannot use: it names its brokers itself, and has no files and ports`);
-  const defaults = settingNames.filter((name) => name in DEFAULTS && !given.includes(name)).map((name) => [flagOf(name), DEFAULTS[name]]);
+  const defaults = Object.entries(DEFAULTS).flatMap(([name, value]) => (given.includes(name) ? [] : [[flagOf(name), value]]));
   const peers = ids.map((id) => `${id}@${hostOf(id)}:${PEER_PORT}`).join(",");
   return ids.map((id) => {
     const own = { "node-id": id, "data-folder": "/data", listen: `${hostOf(id)}:${CLIENT_PORT}`, "peer-listen": `${hostOf(id)}:${PEER_PORT}`, peers };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { metrics } from "../../src/base/metrics/metrics.js";
+import { installedMetrics as metrics } from "../../src/installed/metrics.js";
 import { severities } from "../../src/server/statistics/problems/problem.js";
 import { alertRules, recordedNames, ruleExpressions } from "./alert-scenario.js";
 import { dashboardQueries } from "./dashboard.js";

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { credentials } from "@grpc/grpc-js";
 import { noOpMetrics, silentLogger } from "../../src/base/ports.js";
 import { type RunningBroker, startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/server/config/resolve.js";
+import { resolve } from "../../src/node/settings.js";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { type CertificateFiles, makeCertificates } from "../support/certificates.js";
 import { refusal } from "../support/refusals.js";

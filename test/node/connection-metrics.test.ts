@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
 import { startBroker } from "../../src/node/broker.js";
+import { kafkaConfig } from "../../src/protocols/kafka/model/kafka-settings.js";
 import { brokerConfigs, hostOf } from "../../src/testing/broker-configs.js";
 import { MemoryDisk } from "../../src/testing/disk/memory-disk.js";
 import { bindServer, GrpcServer } from "../../src/wire/server/grpc-server.js";
@@ -18,8 +19,8 @@ test("a broker counts open and closed connections by protocol, and keeps the old
   await net.until(startBroker(config, { metrics, ports: { clock, random, pid, ...new MemoryDisk(() => {}).portsOf(process), ...ports } }));
   await net.pass(3_000);
   const open = (address: string) => net.client.ports.connectSocket(address).on("error", () => {});
-  for (const address of [config.listen, config.kafka.listen, config.kafka.listen]) open(address);
-  open(config.kafka.listen).write("GET / HTTP/1.1\r\n\r\n");
+  for (const address of [config.listen, kafkaConfig(config).listen, kafkaConfig(config).listen]) open(address);
+  open(kafkaConfig(config).listen).write("GET / HTTP/1.1\r\n\r\n");
   await net.pass(100);
   assert.deepEqual(metrics.read("quire_connections"), [
     { value: 1, labels: { protocol: "grpc" } },

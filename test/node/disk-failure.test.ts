@@ -4,7 +4,7 @@ import { QuireError } from "../../src/base/errors.js";
 import { startBroker } from "../../src/node/broker.js";
 import { systemPorts } from "../../src/node/broker-ports.js";
 import { explainDiskFailure } from "../../src/node/disk-failure.js";
-import { resolve } from "../../src/server/config/resolve.js";
+import { resolve } from "../../src/node/settings.js";
 import { FaultyFiles, type Operation } from "../support/faulty-files.js";
 import { MemoryStore } from "../support/memory-store.js";
 

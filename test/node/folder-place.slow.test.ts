@@ -10,7 +10,7 @@ import { TimeFile } from "../../src/core/storage/time-file.js";
 import { startBroker } from "../../src/node/broker.js";
 import { type BrokerPorts, systemPorts } from "../../src/node/broker-ports.js";
 import { folderMark, notePlace } from "../../src/node/folder-place.js";
-import { resolve } from "../../src/server/config/resolve.js";
+import { resolve } from "../../src/node/settings.js";
 import { MemoryTierStore } from "../support/memory-tier-store.js";
 import { until } from "../support/until.js";
 

@@ -7,7 +7,7 @@ import { type TestContext, test } from "node:test";
 import { freeAddress } from "../../src/node/addresses.js";
 import { startBroker } from "../../src/node/broker.js";
 import { type BrokerPorts, systemPorts } from "../../src/node/broker-ports.js";
-import { resolve } from "../../src/server/config/resolve.js";
+import { resolve } from "../../src/node/settings.js";
 
 /** Starts and stops a broker whose ports are 0. `meanwhile` runs after it has chosen its addresses, and before it listens. */
 async function run(t: TestContext, meanwhile: (chosen: readonly string[]) => Promise<void>): Promise<void> {

@@ -5,7 +5,7 @@ import path from "node:path";
 import { type TestContext, test } from "node:test";
 import { startBroker } from "../../src/node/broker.js";
 import { systemPorts } from "../../src/node/broker-ports.js";
-import { resolve } from "../../src/server/config/resolve.js";
+import { resolve } from "../../src/node/settings.js";
 import { MemoryMetrics } from "../support/memory-metrics.js";
 import { Stubs, until } from "../support/stubs.js";
 

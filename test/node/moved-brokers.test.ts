@@ -5,7 +5,7 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
 import { type RunningBroker, startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/server/config/resolve.js";
+import { resolve } from "../../src/node/settings.js";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { WAIT_MS_MAX } from "../support/until.js";
 

@@ -8,7 +8,7 @@ import { type Logger, silentLogger } from "../../src/base/ports.js";
 import { nodeFiles } from "../../src/core/storage/disk/node-files.js";
 import { writeIdentity } from "../../src/core/storage/identity.js";
 import { startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/server/config/resolve.js";
+import { resolve } from "../../src/node/settings.js";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 
 test("an emptied first broker creates no cluster while a further broker of its machine belongs to one", async (context) => {

@@ -4,7 +4,7 @@ import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 import { startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/server/config/resolve.js";
+import { resolve } from "../../src/node/settings.js";
 import { makeCertificates } from "../support/certificates.js";
 import { MemoryMetrics } from "../support/memory-metrics.js";
 import { recordingLogger } from "../support/recording-logger.js";

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { systemClock } from "../../src/base/system-ports.js";
 import { TrafficCounters } from "../../src/core/broker/partition/partition-traffic.js";
+import { installedMetrics } from "../../src/installed/metrics.js";
 import { addStatisticsGauges } from "../../src/node/statistics-gauges.js";
 import type { MeasuredKafkaLags } from "../../src/protocols/kafka/service/kafka-group-lags.js";
 import { addKafkaLagGauges } from "../../src/protocols/kafka/service/kafka-lag-gauges.js";
@@ -14,7 +15,7 @@ type Measured = { readonly kafkaLags?: MeasuredKafkaLags; readonly groups: reado
 
 /** Returns the series of the lag that a broker exports, as `group topic partition: value`, and the number of omitted ones. */
 async function exported({ kafkaLags, ...lags }: Measured, metric = "quire_group_lag_records") {
-  const metrics = new BrokerMetrics({ clock: systemClock });
+  const metrics = new BrokerMetrics({ clock: systemClock, table: installedMetrics });
   const view = new FakeView(1);
   const latest = () => ({ report: undefined, lags });
   // Only the last measurement is read.

@@ -9,7 +9,7 @@ import type { Logger } from "../../src/base/ports.js";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
 import { connect, type Quire } from "../../src/client/index.js";
 import { type RunningBroker, startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/server/config/resolve.js";
+import { resolve } from "../../src/node/settings.js";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { type CertificateFiles, makeCertificates } from "../support/certificates.js";
 import { MemoryMetrics } from "../support/memory-metrics.js";

@@ -6,7 +6,8 @@ import { type ServerConsole, startServerConsole } from "../../src/cli/local/serv
 import { resolveBrokerSettings } from "../../src/cli/options/broker-settings.js";
 import type { RunningBroker } from "../../src/node/broker.js";
 import { startBroker } from "../../src/node/broker-bundle.js";
-import { flagOf, settingNames } from "../../src/server/config/settings.js";
+import { settingNames } from "../../src/node/settings.js";
+import { flagOf } from "../../src/server/config/settings.js";
 import { createLogger } from "../../src/server/observe/logger.js";
 
 const FLAGS = Object.fromEntries(["config", ...settingNames.map(flagOf)].map((flag) => [flag, { type: "string" as const }]));

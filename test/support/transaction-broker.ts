@@ -4,7 +4,7 @@ import path from "node:path";
 import type { TestContext } from "node:test";
 import { connect, text } from "../../src/client/index.js";
 import { startBroker } from "../../src/node/broker.js";
-import { resolve } from "../../src/server/config/resolve.js";
+import { resolve } from "../../src/node/settings.js";
 import { MemoryMetrics } from "./memory-metrics.js";
 import { Stubs } from "./stubs.js";
 

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Quire } from "../../src/client/index.js";
 import type { RunningBroker } from "../../src/node/broker.js";
 import { startBroker } from "../../src/node/broker-bundle.js";
-import { resolve } from "../../src/server/config/resolve.js";
+import { resolve } from "../../src/node/settings.js";
 import { RandomStream } from "../../src/testing/kernel/random-stream.js";
 import { TestCluster, until } from "./test-cluster.js";
 

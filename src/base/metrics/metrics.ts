@@ -1,10 +1,7 @@
-import { mqttMetrics } from "../../protocols/mqtt/model/mqtt-metrics.js";
-import { halfMessageMetrics } from "../../protocols/rocketmq/model/half-message-metrics.js";
-import { rocketmqMetrics } from "../../protocols/rocketmq/model/rocketmq-metrics.js";
 import { tierMetrics } from "./tier-metrics.js";
 import { topicMetrics } from "./topic-metrics.js";
 
-interface Metric {
+export interface Metric {
   readonly type: "counter" | "gauge" | "histogram";
   /** Absent for counts and positions. */
   readonly unit?: "seconds" | "bytes";
@@ -20,12 +17,12 @@ const REQUEST_SECONDS = [0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.0
 const SYNC_SECONDS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1] as const;
 
 /**
- * The table of all metrics of a broker. The `Metrics` port takes its names and labels from this table. `unit`, `help` and `buckets` are for adapters that
+ * The metrics of a broker's core; each protocol has a table like it. The `Metrics` port takes its names and labels from this table. `unit`, `help` and `buckets` are for adapters that
  * export the metrics.
  *
  * Names follow the conventions of Prometheus: `quire_`, the measured quantity, the base unit, and `_total` for a counter.
  */
-export const metrics = {
+export const coreMetrics = {
   quire_build_info: {
     type: "gauge",
     labels: ["version", "node_id"],
@@ -245,7 +242,6 @@ export const metrics = {
     help: "How long a transaction held up the readers of a partition, from its first record to its end.",
   },
   ...tierMetrics,
-  ...halfMessageMetrics,
   quire_disk_size_bytes: {
     type: "gauge",
     unit: "bytes",
@@ -301,68 +297,22 @@ export const metrics = {
     labels: ["protocol", "reason"],
     help: "Client connections that this broker closed or refused, by protocol and reason.",
   },
-  quire_kafka_connections: {
-    type: "gauge",
-    labels: [],
-    help: "Open Kafka connections.",
-  },
-  quire_kafka_connections_closed_total: {
-    type: "counter",
-    labels: ["reason"],
-    help: "Kafka connections that this broker closed or refused, by reason. The log has the details.",
-  },
-  quire_kafka_requests_total: {
-    type: "counter",
-    labels: ["api"],
-    help: "Kafka requests, by API.",
-  },
-  quire_kafka_request_bytes: {
-    type: "gauge",
-    labels: [],
-    help: "Size of the Kafka requests that are being received or handled. Above 64 MiB, large requests wait.",
-  },
-  quire_amqp_published_total: {
-    type: "counter",
-    labels: ["outcome"],
-    help: "Messages of AMQP clients: routed to a queue, or unroutable and then returned or dropped. Routed messages that a queue refused also count as refused.",
-  },
-  quire_amqp_stream_skipped_total: {
-    type: "counter",
-    labels: [],
-    help: "Records in damaged or oversized batches that consumers of AMQP streams have skipped.",
-  },
   quire_shortened_deliveries_total: {
     type: "counter",
     labels: ["protocol"],
     help: "Deliveries that lack a header of their record, or a part of one, because the protocol cannot carry it.",
-  },
-  quire_amqp_objects: {
-    type: "gauge",
-    labels: ["kind"],
-    help: "AMQP objects that this broker knows, by kind: vhost, policy, exchange, binding, stored_queue, stream or temporary_queue. Use the maximum, not the sum.",
   },
   quire_denied_moves_total: {
     type: "counter",
     labels: ["route"],
     help: "Attempts to move records that were refused, because no author of the route has the permissions.",
   },
+  // Queue groups of the core count these too.
   quire_amqp_dead_letters_total: {
     type: "counter",
     labels: ["reason", "outcome"],
     help: "AMQP messages that left their queue as dead letters, by reason. The outcome is routed, discarded or kept.",
   },
-  quire_amqp_channels: {
-    type: "gauge",
-    labels: [],
-    help: "Open AMQP channels.",
-  },
-  quire_amqp_blocked_connections: {
-    type: "gauge",
-    labels: [],
-    help: "AMQP connections whose publishes are blocked, by a full disk or a long wait.",
-  },
-  ...mqttMetrics,
-  ...rocketmqMetrics,
   quire_feeds: {
     type: "gauge",
     labels: [],
@@ -389,8 +339,10 @@ export const metrics = {
     labels: ["topic", "partition"],
     help: "Size of this broker's copy of each partition.",
   },
-} as const satisfies Readonly<Record<string, Metric>>;
+} as const satisfies MetricTable;
 
-type Table = typeof metrics;
-export type MetricName<Type extends Metric["type"] = Metric["type"]> = { [Name in keyof Table]: Table[Name]["type"] extends Type ? Name : never }[keyof Table];
-export type LabelValues<Name extends MetricName> = { readonly [Label in Table[Name]["labels"][number]]: string };
+export type MetricTable = Readonly<Record<string, Metric>>;
+export type CoreMetrics = typeof coreMetrics;
+export type MetricName<Type extends Metric["type"] = Metric["type"], Table extends MetricTable = CoreMetrics> = string &
+  { [Name in keyof Table]: Table[Name]["type"] & Type extends never ? never : Name }[keyof Table];
+export type LabelValues<Name extends keyof Table, Table extends MetricTable = CoreMetrics> = { readonly [Label in Table[Name]["labels"][number]]: string };

@@ -45,37 +45,10 @@ export const topicMetrics = {
     labels: ["group", "topic"],
     help: "How long a consumer group has made no progress in a partition with unprocessed records, otherwise 0. Use the maximum, not the sum.",
   },
-  quire_kafka_group_lag_records: {
-    type: "gauge",
-    labels: ["group", "topic", "partition"],
-    help: "Like `quire_group_lag_records`, for the Kafka groups that this broker coordinates. Partitions without a committed offset do not count.",
-  },
-  quire_kafka_group_lag_seconds: {
-    type: "gauge",
-    unit: "seconds",
-    labels: ["group", "topic", "partition"],
-    help: "Like `quire_group_lag_seconds`, for the Kafka groups that this broker coordinates.",
-  },
-  quire_kafka_group_stalled_seconds: {
-    type: "gauge",
-    unit: "seconds",
-    labels: ["group", "topic"],
-    help: "Like `quire_group_stalled_seconds`, for the Kafka groups that this broker coordinates.",
-  },
   quire_group_rebalances_total: {
     type: "counter",
     labels: [],
     help: "New assignments of partitions to the members of consumer groups that this broker coordinates.",
-  },
-  quire_amqp_queue_messages: {
-    type: "gauge",
-    labels: ["vhost", "queue", "state"],
-    help: "Messages of a stored AMQP queue that this broker leads, by state: ready, unacknowledged or delayed.",
-  },
-  quire_amqp_queue_consumers: {
-    type: "gauge",
-    labels: ["vhost", "queue"],
-    help: "Consumers of a stored AMQP queue that this broker leads. Use the maximum, not the sum.",
   },
   quire_queue_jobs: {
     type: "gauge",

@@ -1,4 +1,4 @@
-import { formatBytes } from "../../server/config/units.js";
+import { formatBytes } from "../../base/text/exact-units.js";
 import type { ProcessFigures, Totals } from "../../tools/bench/load.js";
 import { type BenchResult, FIGURES, type Figures, type NamedPhase } from "../../tools/bench/result.js";
 import type { LatencySummary, Rate } from "../../tools/bench/statistics.js";

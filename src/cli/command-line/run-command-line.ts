@@ -1,5 +1,5 @@
 import yargs from "yargs";
-import { checkEnvironment } from "../../server/config/resolve.js";
+import { checkEnvironment } from "../../node/settings.js";
 import { type ChosenCommand, ON_CHOSEN, UNPARSED } from "./command.js";
 import { EXIT_CODES_HELP, reportError } from "./exit-codes.js";
 import { commandNames, loadCommands } from "./load-commands.js";

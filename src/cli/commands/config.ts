@@ -1,5 +1,6 @@
-import { settingValue, show } from "../../server/config/resolve.js";
-import { settingNames, variableOf } from "../../server/config/settings.js";
+import { settingNames, show } from "../../node/settings.js";
+import { settingValue } from "../../server/config/resolve.js";
+import { variableOf } from "../../server/config/settings.js";
 import { command } from "../command-line/command.js";
 import { brokerSettingOptions, resolveBrokerSettings, settingsFileOption } from "../options/broker-settings.js";
 import { jsonOption } from "../options/shared-options.js";
@@ -23,7 +24,7 @@ export const configCommand = command({
       print(
         table(
           ["SETTING", "VALUE", "FROM"],
-          settingNames.map((name) => [name, show(config, name) || "-", origins[name]]),
+          settingNames.map((name) => [name, show(config, name) || "-", origins[name] ?? ""]),
         ),
       );
     }

@@ -4,7 +4,7 @@ import { fitText, printable } from "../../base/text/fit-text.js";
 import { formatByteRate, formatCount, formatDuration, formatRate, UNKNOWN } from "../../base/text/format.js";
 import type { ConnectionDescription, ConnectionOrder, ConnectionPage, ListConnectionsOptions, Quire } from "../../client/index.js";
 import { furtherText, kindText, missingBrokerTexts, sortedSubscriptions, subscriptionName } from "../../console/web/model/connections.js";
-import { listeners } from "../../server/config/listeners.js";
+import { listeners } from "../../node/settings.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";

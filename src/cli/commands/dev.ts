@@ -1,7 +1,9 @@
 import { resolve } from "node:path";
 import { addressFields } from "../../base/cluster/listener-addresses.js";
+import type { ListenerRow } from "../../base/settings/protocol-settings.js";
 import { systemClock } from "../../base/system-ports.js";
-import { AMQP_MANAGEMENT, clientsOf, type ListenerRow, listeners } from "../../server/config/listeners.js";
+import { listeners } from "../../node/settings.js";
+import { clientsOf } from "../../server/config/listeners.js";
 import type { BrokerProcess } from "../../tools/local-cluster/broker-process.js";
 import { LocalCluster } from "../../tools/local-cluster/local-cluster.js";
 import { checkPortBase, PORT_BASE } from "../../tools/local-cluster/port-base.js";
@@ -9,10 +11,10 @@ import { readProfile } from "../access/profile.js";
 import { command } from "../command-line/command.js";
 import { onStopSignal, surviveClosedOutput } from "../command-line/signals.js";
 import { type DevConsole, startDevConsole } from "../local/dev-console.js";
-import { devListeners } from "../local/dev-listeners.js";
+import { devListeners, managementOptions, servedListeners } from "../local/dev-listeners.js";
 import { prepareDevTiers, tiersHint } from "../local/dev-tiers.js";
 import { warningText } from "../local/warning-text.js";
-import { chosenListeners, listenerOptions } from "../options/listener-options.js";
+import { listenerOptions } from "../options/listener-options.js";
 import { plural, print, printJson, printMessage, table } from "../output/print.js";
 import { untilClusterComplete } from "../status/until-complete.js";
 
@@ -31,11 +33,7 @@ export const devCommand = command({
       describe: "First of three ports for clients; the ports for brokers are 100 higher, and those for HTTP 100 lower",
     },
     ...listenerOptions({ usual: (port) => `on ports ${port} to ${port + BROKERS - 1}`, other: "First of three other ports" }),
-    "amqp-management-port-base": {
-      type: "number",
-      requiresArg: true,
-      describe: `First of three ports for RabbitMQ's management API; implies --amqp. Default: ${AMQP_MANAGEMENT.usualPort}, or free ports with --amqp-port-base`,
-    },
+    ...managementOptions,
     tiered: { type: "boolean", default: false, describe: "Move the older records of new topics to a folder that stands in for S3" },
     apply: { type: "string", requiresArg: true, describe: "File in the format of quire export, which is applied before the cluster is reported as ready" },
     json: { type: "boolean", default: false, describe: "Print the addresses as JSON when the cluster is ready, for programs" },
@@ -51,8 +49,7 @@ export const devCommand = command({
   async run(args) {
     surviveClosedOutput();
     const portBase = checkPortBase(args["port-base"]);
-    const managementPortBase = args["amqp-management-port-base"];
-    const served = chosenListeners(managementPortBase === undefined ? args : { ...args, amqp: true });
+    const served = servedListeners(args);
     const folder = resolve(args.data);
     const applyFile = args.apply === undefined ? undefined : (await import("../local/dev-file.js")).devFile(args.apply);
     const startMs = systemClock.monotonicMs();
@@ -66,7 +63,7 @@ export const devCommand = command({
       ));
     printMessage(`Starting ${BROKERS} brokers …`);
     const tiers = prepareDevTiers(folder, args.tiered, process.env);
-    const listening = devListeners(served, process.env, managementPortBase);
+    const listening = devListeners(served, process.env, args);
     let devConsole: DevConsole | undefined;
     const cluster = await LocalCluster.start({
       folder,
@@ -151,8 +148,10 @@ function reportReady({ cluster, served, folder, tookMs, consoleUrl }: Ready, has
 `);
   if (store !== undefined) print(tiersHint(store, flag));
   for (const listener of served) print(`${clientsOf(listener)} connect with ${listener.connectWith(cluster.listenerAddresses(listener.name))}\n`);
-  const management = cluster.listenerAddresses(AMQP_MANAGEMENT.name).map((each) => `http://${each}/api/`);
-  if (management.length > 0) print(`RabbitMQ's management API is at ${management.join(" ")}\n`);
+  for (const { name, fullTitle, path } of served.flatMap(({ management }) => management ?? [])) {
+    const urls = cluster.listenerAddresses(name).map((each) => `http://${each}${path}`);
+    if (urls.length > 0) print(`${fullTitle} is at ${urls.join(" ")}\n`);
+  }
   print(
     table(
       ["BROKER", "CLIENTS", ...served.map(({ name }) => name.toUpperCase()), "PROCESS"],

@@ -5,7 +5,7 @@ import { QuireError } from "../../base/errors.js";
 import { ifGiven } from "../../base/if-given.js";
 import { queueLimits } from "../../base/limits.js";
 import { systemClock } from "../../base/system-ports.js";
-import { formatBytes } from "../../server/config/units.js";
+import { formatBytes } from "../../base/text/exact-units.js";
 import { command } from "../command-line/command.js";
 import { ExitCode } from "../command-line/exit-codes.js";
 import { interruption } from "../command-line/signals.js";

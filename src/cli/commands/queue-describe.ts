@@ -1,8 +1,8 @@
 import { JOB_STATES } from "../../base/queues/job-states.js";
+import { formatDuration } from "../../base/text/exact-units.js";
 import type { QueueDescription } from "../../client/index.js";
 import { formatOldest, formatReported, formatWorkers, queueCondition, queueSettingRows, queueTotalRows } from "../../console/web/model/queues.js";
 import { amqpQueueRow } from "../../protocols/amqp/tools/commands/amqp-queue-text.js";
-import { formatDuration } from "../../server/config/units.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";

@@ -1,5 +1,6 @@
 import { shellWord } from "../../base/text/shell-word.js";
-import { flagOf, settingNames } from "../../server/config/settings.js";
+import { settingNames } from "../../node/settings.js";
+import { flagOf } from "../../server/config/settings.js";
 
 export const deepOption = {
   deep: { type: "boolean", default: false, describe: "Read all records and verify their checksums" },

@@ -1,5 +1,5 @@
 import { parse } from "csv-parse";
-import { formatBytes } from "../../server/config/units.js";
+import { formatBytes } from "../../base/text/exact-units.js";
 import { INPUT_BYTES_MAX } from "../lines/split-lines.js";
 import { lineBreaksIn, refusal } from "./held-text.js";
 

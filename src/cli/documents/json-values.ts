@@ -1,4 +1,4 @@
-import { formatBytes } from "../../server/config/units.js";
+import { formatBytes } from "../../base/text/exact-units.js";
 import { INPUT_BYTES_MAX, type NumberedLine } from "../lines/split-lines.js";
 import { refusal } from "./held-text.js";
 

@@ -1,6 +1,7 @@
 /** The output of `topic explain` for people. */
+
+import { formatDuration } from "../../base/text/exact-units.js";
 import type { DurabilitySettings, Explanation } from "../../base/topics/explain-durability.js";
-import { formatDuration } from "../../server/config/units.js";
 import { paragraph, prose, table } from "../output/print.js";
 import type { CurrentTolerance } from "./current-tolerance.js";
 

@@ -1,12 +1,14 @@
 /** Adds a broker to the folder of `quire init`. It does not ask the cluster, because the authority's key is best kept on a machine without access to it. */
+
 import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Document } from "yaml";
 import { hasAddress } from "../../base/broker-address.js";
 import { QuireError } from "../../base/errors.js";
+import { resolve, settings } from "../../node/settings.js";
 import { isBrokerFolder } from "../../server/config/machine-brokers.js";
 import { readSettingsFile } from "../../server/config/read-file.js";
-import { flatten, resolve } from "../../server/config/resolve.js";
+import { flatten } from "../../server/config/resolve.js";
 import { changeProfile, type Profile, readProfile } from "../access/profile.js";
 import { CERTIFICATE_DAYS, validFor } from "../certs/certificate-options.js";
 import { namesIn, readText, type WrittenFile, writeText } from "../certs/files.js";
@@ -67,7 +69,7 @@ async function profilesFor(root: string, addresses: readonly string[]): Promise<
 function changedSettings(content: object, { nodeId, changes }: JoinPlan): string {
   const document = new Document({});
   document.commentBefore = ` Settings of broker ${nodeId}; \`quire config --config quire.yaml\` checks them and lists all others.`;
-  for (const [name, value] of new Map([...flatten(content, ""), ...Object.entries(changes)])) {
+  for (const [name, value] of new Map([...flatten(settings, content), ...Object.entries(changes)])) {
     if (value !== undefined && value !== null) document.setIn(name.split("."), value);
   }
   resolve({ file: { name: "quire.yaml", content: document.toJS(), origin: `settings of broker ${nodeId}` } });

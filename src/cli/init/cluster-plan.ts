@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import { join, resolve } from "node:path";
 import { isLoopbackHost } from "../../base/address.js";
 import { QuireError } from "../../base/errors.js";
-import type { ListenerRow } from "../../server/config/listeners.js";
+import type { ListenerRow } from "../../base/settings/protocol-settings.js";
 import { PORT_DISTANCE } from "../../tools/local-cluster/port-base.js";
 import type { Holder } from "../certs/certificate.js";
 import { holderFiles } from "../certs/certificate-folder.js";

@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import { formatBytes } from "../../server/config/units.js";
+import { formatBytes } from "../../base/text/exact-units.js";
 import type { DecodedText } from "./decode-text.js";
 
 const NEWLINE = 10;

@@ -1,21 +1,21 @@
 /** Keeps the brokers of `quire dev` open and on loopback, although the environment or QUIRE_CONFIG holds settings for production. */
-import { AMQP_MANAGEMENT, isListenerAddress, type ListenerRow } from "../../server/config/listeners.js";
-import { flagOf, type SettingName, settingNames, settings, variableOf } from "../../server/config/settings.js";
+import type { Setting } from "../../base/settings/kinds.js";
+import type { ListenerRow } from "../../base/settings/protocol-settings.js";
+import { listeners, settings } from "../../node/settings.js";
+import { isListenerAddress } from "../../server/config/listeners.js";
+import { flagOf, variableOf } from "../../server/config/settings.js";
 
 /** `LocalCluster` itself sets the addresses on which the brokers listen. */
 const OVERRIDDEN = /^((tls|auth|jwt|audit|security)\.|(advertise|peerAdvertise|join)$)/;
 
 /** Returns flags that undo the settings of security and of advertised addresses that `environment` may contain, and turn off all listeners but `served`. */
 export function openFlags(environment: NodeJS.ProcessEnv, served: readonly ListenerRow[] = []): string[] {
-  const mayBeSet = (name: SettingName): boolean => environment["QUIRE_CONFIG"] !== undefined || environment[variableOf(name)] !== undefined;
-  const kept = served.flatMap(({ name }) => [`${name}.listen`, ...(name === "amqp" ? [AMQP_MANAGEMENT.setting] : [])]);
-  const names = settingNames.filter((name) => (OVERRIDDEN.test(name) || isListenerAddress(name)) && !kept.includes(name));
-  return names.filter(mayBeSet).map((name) => `--${flagOf(name)}=${openValue(name)}`);
+  const mayBeSet = (name: string): boolean => environment["QUIRE_CONFIG"] !== undefined || environment[variableOf(name)] !== undefined;
+  const kept = served.flatMap(({ name, management }) => [`${name}.listen`, ...(management === undefined ? [] : [`${name}.${management.key}`])]);
+  return Object.entries(settings)
+    .filter(([name]) => (OVERRIDDEN.test(name) || isListenerAddress(listeners, name)) && !kept.includes(name) && mayBeSet(name))
+    .map(([name, setting]) => `--${flagOf(name)}=${openValue(name, setting)}`);
 }
 
-function openValue(name: SettingName): string {
-  // The default of `tls.mode` is refused if it is given without a certificate.
-  if (name === "tls.mode") return "allow";
-  const showAny = settings[name].show as (value: unknown) => string;
-  return showAny(settings[name].default);
-}
+/** The default of `tls.mode` is refused if it is given without a certificate. */
+const openValue = (name: string, setting: Setting<unknown>): string => (name === "tls.mode" ? "allow" : setting.show(setting.default));

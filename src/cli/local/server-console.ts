@@ -1,9 +1,11 @@
 /** The console, metrics and probes of `quire server`. */
+
 import { QuireError } from "../../base/errors.js";
 import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
 import type { ConsoleSecurity } from "../../console/console-security.js";
 import { BrokerConsole, CannotListenError } from "../../console/server/broker-console.js";
+import { installedMetrics } from "../../installed/metrics.js";
 import type { RunningBroker } from "../../node/broker.js";
 import { httpPortTakenBy } from "../../server/config/contradictions.js";
 import { portsOf } from "../../server/config/ports-of.js";
@@ -42,7 +44,7 @@ export async function startServerConsole({ config, origins }: Resolved, logger: 
   // The console starts before the broker, so it follows the files itself. The broker logs their changes and problems.
   const files = { files: config.tls, nodeId: config.nodeId, clock: systemClock, logger: silentLogger };
   const certificates = config.tls.certFile === "" ? undefined : await CertificateFiles.open(files);
-  const metrics = new BrokerMetrics({ clock: systemClock });
+  const metrics = new BrokerMetrics({ clock: systemClock, table: installedMetrics });
   const runtime = measureRuntime();
   let broker: RunningBroker | undefined;
   const state = () => ({

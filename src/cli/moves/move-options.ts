@@ -1,7 +1,7 @@
 /** The arguments and options of the commands that change brokers and move partitions. */
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import { parseBytes } from "../../server/config/units.js";
+import { parseBytes } from "../../base/text/parse-units.js";
 import { connectionOptions } from "../options/connection.js";
 import { dryRunOption, jsonOption, yesOption } from "../options/shared-options.js";
 

@@ -2,15 +2,14 @@
 
 import type { Options } from "yargs";
 import { QuireError } from "../../base/errors.js";
+import { resolve, settingNames, settings, show } from "../../node/settings.js";
 import { machineBrokers } from "../../server/config/machine-brokers.js";
-import { resolve, show } from "../../server/config/resolve.js";
-import { flagOf, type Resolved, type SettingName, settingNames, settings } from "../../server/config/settings.js";
+import { flagOf, type Resolved } from "../../server/config/settings.js";
 
 export const brokerSettingOptions: Readonly<Record<string, Options>> = Object.fromEntries(
-  settingNames.map((name) => {
-    const { doc, accepts, default: preset } = settings[name];
-    const showAny = settings[name].show as (value: unknown) => string;
-    const byDefault = showAny(preset);
+  Object.entries(settings).map(([name, setting]) => {
+    const { doc, accepts } = setting;
+    const byDefault = setting.show(setting.default);
     return [
       flagOf(name),
       { type: "string", requiresArg: true, group: "Settings:", describe: `${doc} ${accepts}${byDefault === "" ? "" : `; default ${byDefault}`}` },
@@ -34,7 +33,7 @@ export async function resolveBrokerSettings(args: Readonly<Record<string, unknow
     throw new QuireError("INVALID_SETTING", `--only is ${args["only"]}, which is not a broker of these settings; choose one of ${nodeIds}, or raise processes`);
   }
   // A broker runs without HTTP if its default address is taken, and recognizes that address by its origin.
-  const isDerived = (name: SettingName): boolean =>
+  const isDerived = (name: string): boolean =>
     show(config, name) !== show(resolved.config, name) && !(name === "http.listen" && resolved.origins[name] === "default");
   return {
     ...resolved,

@@ -1,8 +1,8 @@
 /** Options whose values belong to jobs: priorities, durations, and the places of single jobs. */
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
+import { formatDuration } from "../../base/text/exact-units.js";
 import type { JobPlace } from "../../client/index.js";
-import { formatDuration } from "../../server/config/units.js";
 import { durationOf } from "./unit-options.js";
 
 interface Bounds {

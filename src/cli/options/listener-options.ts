@@ -1,9 +1,11 @@
 /** The options `--NAME` and `--NAME-port-base` with which `quire dev` and `quire init` turn a listener on. */
 import type { Options } from "yargs";
-import { clientsOf, type ListenerRow, listeners, type ProtocolName } from "../../server/config/listeners.js";
+import type { ListenerRow } from "../../base/settings/protocol-settings.js";
+import { listeners } from "../../node/settings.js";
+import { clientsOf } from "../../server/config/listeners.js";
 import { checkPortBase } from "../../tools/local-cluster/port-base.js";
 
-export interface ChosenListener extends ListenerRow<ProtocolName> {
+export interface ChosenListener extends ListenerRow {
   readonly portBase: number;
 }
 
@@ -14,14 +16,12 @@ interface PortTexts {
   readonly other: string;
 }
 
-type ListenerOptions = Readonly<Record<ProtocolName | `${ProtocolName}-port-base`, Options>>;
-
-export function listenerOptions({ usual, other }: PortTexts): ListenerOptions {
+export function listenerOptions({ usual, other }: PortTexts): Readonly<Record<string, Options>> {
   const options = listeners.flatMap((row): [string, Options][] => [
     [row.name, { type: "boolean", default: false, describe: `Also serve ${clientsOf(row)}, ${usual(row.usualPort)}` }],
     [`${row.name}-port-base`, { type: "number", requiresArg: true, describe: `${other} for ${clientsOf(row)}; implies --${row.name}` }],
   ]);
-  return Object.fromEntries(options) as ListenerOptions;
+  return Object.fromEntries(options);
 }
 
 /** @throws QuireError INVALID_FIELD */

@@ -2,10 +2,10 @@
 
 import { QuireError } from "../../base/errors.js";
 import { ifGiven } from "../../base/if-given.js";
+import { formatBytes, formatDuration } from "../../base/text/exact-units.js";
 import { CLEANUPS, type CompactionSettings, compactionOf, hasRetention } from "../../base/topics/cleanup.js";
 import { TIMESTAMP_TYPES, usesAppendTime } from "../../base/topics/timestamp-type.js";
 import type { TopicDescription, TopicSettings } from "../../client/index.js";
-import { formatBytes, formatDuration } from "../../server/config/units.js";
 import { durationOf, sizeOf } from "./unit-options.js";
 
 const text = (describe: string) => ({ type: "string", requiresArg: true, describe }) as const;

@@ -1,6 +1,7 @@
 /** Options whose values have a unit. Each function returns undefined for a text that is no such value, because the caller knows the range and an example. */
 import { QuireError } from "../../base/errors.js";
-import { durationAmbiguity, formatBytes, formatDuration, lenient, numberAmbiguity } from "../../server/config/units.js";
+import { formatBytes, formatDuration } from "../../base/text/exact-units.js";
+import { durationAmbiguity, lenient, numberAmbiguity } from "../../base/text/parse-units.js";
 
 /** With these flags, the wrong reading of an ambiguous value deletes records, jobs or backups. The others only warn, because release 0.2.0 accepted such values. */
 const DELETING_FLAGS = [

@@ -1,6 +1,9 @@
 /** What `quire cluster status` says about the listeners of the brokers. */
+
+import type { ListenerRow } from "../../base/settings/protocol-settings.js";
 import type { ClusterDescription } from "../../client/index.js";
-import { clientsOf, type ListenerRow, listeners } from "../../server/config/listeners.js";
+import { listeners } from "../../node/settings.js";
+import { clientsOf } from "../../server/config/listeners.js";
 
 type Broker = Pick<ClusterDescription["brokers"][number], "nodeId" | "listeners">;
 

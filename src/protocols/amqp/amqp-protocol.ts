@@ -1,7 +1,7 @@
 import { hostNameOf } from "../../base/address.js";
-import { AMQP_MANAGEMENT } from "../../server/config/listeners.js";
 import type { Listener, ManagementParts } from "../../server/listener/listener.js";
 import type { Host, Protocol } from "../protocol.js";
+import { AMQP_MANAGEMENT, amqpConfig } from "./model/amqp-settings.js";
 import { addAmqpMetrics } from "./service/amqp-metrics.js";
 import type { AmqpRouting } from "./service/amqp-routing.js";
 
@@ -14,7 +14,7 @@ export const amqpProtocol: Protocol = {
     return {
       async listen(parts) {
         const { AmqpListener } = await import("./listener/amqp-listener.js");
-        return new AmqpListener({ ...parts, routing, settings: config.amqp });
+        return new AmqpListener({ ...parts, routing, settings: amqpConfig(config) });
       },
       listenForManagement: (parts) => listenForManagement(host, routing, parts),
       stop: () => routing.amqp.temporary.close(),
@@ -23,7 +23,8 @@ export const amqpProtocol: Protocol = {
 };
 
 async function listenForManagement(host: Host, routing: AmqpRouting, { ports, sockets, guards }: ManagementParts): Promise<Listener | undefined> {
-  const { amqp, http, advertise } = host.config;
+  const { http, advertise } = host.config;
+  const amqp = amqpConfig(host.config);
   const listen = amqp.managementListen;
   if (listen === "off") return undefined;
   const { createManagementListener } = await import("./listener/management/management-listener.js");

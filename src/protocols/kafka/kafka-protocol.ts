@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import type { Listener, ListenerParts } from "../../server/listener/listener.js";
 import type { Host, Protocol } from "../protocol.js";
+import { kafkaConfig } from "./model/kafka-settings.js";
 import { askLags } from "./service/ask-lags.js";
 import { KafkaGroupLags } from "./service/kafka-group-lags.js";
 import { addKafkaLagGauges } from "./service/kafka-lag-gauges.js";
@@ -28,21 +29,21 @@ async function listen({ config, topicDefaults, replicas, statistics }: Host, par
     settings: {
       recordBytesMax: config.produce.recordBytesMax,
       batchBytesMax: config.produce.batchBytesMax,
-      autoCreateTopics: config.kafka.autoCreateTopics,
-      defaultPartitions: config.kafka.defaultPartitions,
+      autoCreateTopics: kafkaConfig(config).autoCreateTopics,
+      defaultPartitions: kafkaConfig(config).defaultPartitions,
       topicDefaults,
       localRetentionMs: config.topics.localRetentionMs,
       hasStore: config.tiering.store !== "",
       dataFolder: resolve(config.dataFolder),
       described: {
-        listen: config.kafka.listen,
+        listen: kafkaConfig(config).listen,
         hasTls: config.tls.certFile !== "",
         hasLogins: config.auth.mode !== "off",
         retentionCheckMs: config.retention.checkMs,
         groupExpireMs: config.groups.expireMs,
         producerExpireMs: config.producers.expireMs,
-        initialRebalanceDelayMs: config.kafka.initialRebalanceDelayMs,
-        sessionTimeoutMs: config.kafka.sessionTimeoutMs,
+        initialRebalanceDelayMs: kafkaConfig(config).initialRebalanceDelayMs,
+        sessionTimeoutMs: kafkaConfig(config).sessionTimeoutMs,
       },
     },
     logBytesOf: (replicaSetId) => replicas.get(replicaSetId)?.log.bytes,

@@ -1,6 +1,7 @@
 import { hostNameOf } from "../../base/address.js";
 import type { Listener, ListenerParts } from "../../server/listener/listener.js";
 import type { Host, Protocol } from "../protocol.js";
+import { mqttConfig } from "./model/mqtt-settings.js";
 import { FormerExpiry } from "./service/mappings/former-expiry.js";
 import { addMqttMetrics } from "./service/mqtt-metrics.js";
 import { mqttProblems } from "./service/mqtt-problems.js";
@@ -23,7 +24,7 @@ export const mqttProtocol: Protocol = {
 
 async function listen({ config }: Host, { mqtt, clock, random }: MqttRouting, { port, sockets }: ListenerParts): Promise<Listener> {
   const { mqttListener } = await import("./listener/mqtt-listener.js");
-  const settings = config.mqtt;
+  const settings = mqttConfig(config);
   const hosts = [port.advertise, config.advertise, ...config.http.hosts].map(hostNameOf);
   return mqttListener({ port: { ...port, fleet: settings }, sockets, hosts, settings, sessions: mqtt.sessions, clock, random });
 }

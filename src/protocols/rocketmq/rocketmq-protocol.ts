@@ -1,5 +1,6 @@
 import type { GrpcListenerParts, Listener, ListenerParts } from "../../server/listener/listener.js";
 import type { Host, Protocol } from "../protocol.js";
+import { rocketmqConfig } from "./model/rocketmq-settings.js";
 import { askProducers } from "./service/ask-producers.js";
 import { countsByTopic } from "./service/half-message-counts.js";
 import { addHalfMessageMetrics } from "./service/half-message-metrics.js";
@@ -24,6 +25,6 @@ export const rocketmqProtocol: Protocol = {
 async function listen({ config }: Host, routing: RocketmqRouting, parts: ListenerParts & GrpcListenerParts): Promise<Listener> {
   const { rocketmqListener } = await import("./listener/rocketmq-listener.js");
   const limits = { streamsMax: config.streams.perBrokerMax, unaryCallsMax: config.streams.perBrokerMax };
-  const settings = { ...config.rocketmq, recordBytesMax: config.produce.recordBytesMax };
+  const settings = { ...rocketmqConfig(config), recordBytesMax: config.produce.recordBytesMax };
   return rocketmqListener({ ...parts, routing, limits, createServer: parts.grpcServerOf(parts.port.name) }, settings);
 }

@@ -2,12 +2,12 @@
 
 import { hostOf, isWildcard, portOf } from "../../base/address.js";
 import { timing } from "../../base/limits.js";
+import { formatBytes, formatDuration } from "../../base/text/exact-units.js";
 import { isListenerAddress, listenersOn } from "./listeners.js";
 import { listeningAddresses } from "./listening-addresses.js";
 import { machineContradictions } from "./machine-contradictions.js";
 import { securityContradictions } from "./security-contradictions.js";
 import type { Config, Resolved } from "./settings.js";
-import { formatBytes, formatDuration } from "./units.js";
 
 /** An upper bound for the difference, in bytes, between the size of a batch with one record and the size of that record. */
 const BATCH_OVERHEAD_BYTES = 1024;
@@ -88,7 +88,7 @@ function listenerAddressing({ config }: Resolved): string[] {
   const listening = listeningAddresses(config);
   const collisions = listening.flatMap(([setting, listen], place) =>
     listening
-      .filter(([, other], at) => isListenerAddress(setting) && at < place && collide(listen, other))
+      .filter(([, other], at) => isListenerAddress(config.protocols, setting) && at < place && collide(listen, other))
       .map(([other]) => `${setting} and ${other} are both port ${portOf(listen)}; set different ports`),
   );
   const wildcards = listenersOn(config).flatMap(({ name, listen, advertise, usualPort }) => {

@@ -1,20 +1,15 @@
-import { address, type Setting } from "./kinds.js";
-import { type ListenerRow, listeners, type ProtocolName } from "./listeners.js";
+import { address, type Setting } from "../../base/settings/kinds.js";
+import type { ListenerRow, ProtocolSettings, SettingsByName } from "../../base/settings/protocol-settings.js";
 
-type AddressSettings = Readonly<Record<`${ProtocolName}.${"listen" | "advertise"}`, Setting<string>>>;
-
-/** Adds `NAME.listen` and `NAME.advertise` to the listeners' own settings. The settings of one listener stay together, because help texts keep this order. */
-export function listenerSettings<const Own extends object>(own: Own): AddressSettings & Own {
-  const sections = listeners.flatMap((row) => [
-    ...Object.entries(addressSettings(row)),
-    ...Object.entries(own).filter(([name]) => name.startsWith(`${row.name}.`)),
-  ]);
-  return { ...(Object.fromEntries(sections) as AddressSettings), ...own };
-}
+/** Returns the settings of the protocols by their full names. Those of each protocol begin with `NAME.listen` and `NAME.advertise`. */
+export const listenerSettings = (protocols: readonly ProtocolSettings[]): SettingsByName =>
+  Object.fromEntries(
+    protocols.flatMap((row) => Object.entries({ ...addressSettings(row), ...row.settings }).map(([key, setting]) => [`${row.name}.${key}`, setting])),
+  );
 
 const addressSettings = ({ name, title }: ListenerRow): Record<string, Setting<string>> => ({
-  [`${name}.listen`]: address({ default: "off", portMin: 0, canBeOff: true, doc: `Address on which this broker listens for ${title} clients. off: disabled.` }),
-  [`${name}.advertise`]: address({
+  listen: address({ default: "off", portMin: 0, canBeOff: true, doc: `Address on which this broker listens for ${title} clients. off: disabled.` }),
+  advertise: address({
     default: "",
     portMin: 1,
     optional: true,

@@ -2,10 +2,12 @@
  * Derives the settings of each broker of a machine from the one set of settings that has `processes`. Data folders and certificates depend on these rules, so
  * the rules can never change.
  */
+
 import { basename, dirname, join } from "node:path";
 import { hostOf, portOf } from "../../base/address.js";
 import { limits } from "../../base/limits.js";
-import { type ListenerSection, listeners } from "./listeners.js";
+import { type ProtocolSettings, sectionOf } from "../../base/settings/protocol-settings.js";
+import { addressKeysOf, addressOf } from "./listeners.js";
 import type { Config } from "./settings.js";
 
 /** Returns the node id of the broker at a place of the machine. The first broker has the place 0. */
@@ -25,10 +27,9 @@ function furtherBroker(first: Config, place: number): Config {
   const nodeId = nodeIdAt(first, place);
   const shifted = (address: string, by = place): string =>
     address === "" || address === "off" || portOf(address) === 0 ? address : `${hostOf(address)}:${portOf(address) + by}`;
-  const shiftedSection = <Section extends ListenerSection>(section: Section): Section => ({
-    ...section,
-    listen: shifted(section.listen),
-    advertise: shifted(section.advertise),
+  const shiftedSection = (protocol: ProtocolSettings): object => ({
+    ...sectionOf(first, protocol),
+    ...Object.fromEntries(addressKeysOf(protocol).map((key) => [key, shifted(addressOf(first, protocol, key))])),
   });
   const own = (file: string): string => (file === "" ? "" : join(dirname(file), folderNameOf(nodeId), basename(file)));
   const peerAdvertise = first.peerAdvertise || (peers.find((peer) => peer.nodeId === first.nodeId)?.address ?? "");
@@ -50,8 +51,7 @@ function furtherBroker(first: Config, place: number): Config {
     // The address of the first broker is not enough, because that broker may have been removed.
     join: named.length > 1 ? named : onMachine,
     http: { ...http, listen: shifted(http.listen) },
-    ...Object.fromEntries(listeners.map(({ name }) => [name, shiftedSection(first[name])])),
-    amqp: { ...shiftedSection(first.amqp), managementListen: shifted(first.amqp.managementListen) },
+    ...Object.fromEntries(first.protocols.map((protocol) => [protocol.name, shiftedSection(protocol)])),
     tls: { ...tls, certFile: own(tls.certFile), keyFile: own(tls.keyFile) },
   };
 }

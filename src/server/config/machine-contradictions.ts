@@ -1,7 +1,7 @@
 /** Finds settings from which the further brokers of a machine cannot be derived. */
 import { hostOf, isWildcard, portOf } from "../../base/address.js";
 import { limits } from "../../base/limits.js";
-import { listeners } from "./listeners.js";
+import { listenersOf } from "./listeners.js";
 import { listeningAddresses, type NamedAddress } from "./listening-addresses.js";
 import type { Config, Resolved } from "./settings.js";
 
@@ -25,7 +25,7 @@ function portProblems(config: Config): string[] {
   const hasPort = ([, address]: NamedAddress): boolean => portOf(address) > 0;
   const listening = listeningAddresses(config).filter(hasPort);
   const founder = peers.find((peer) => peer.nodeId === nodeId)?.address ?? "";
-  const ofListeners = Object.fromEntries(listeners.map(({ name }) => [`${name}.advertise`, config[name].advertise]));
+  const ofListeners = Object.fromEntries(listenersOf(config).map((row) => [`${row.name}.advertise`, row.advertise]));
   const advertised = Object.entries({ advertise, peerAdvertise, ...ofListeners, peers: founder }).filter(hasPort);
   const ports = ([name, address]: NamedAddress): string => `${portOf(address)} to ${portOf(address) + processes - 1} (${name})`;
   const overlap = ([, a]: NamedAddress, [, b]: NamedAddress): boolean =>

@@ -1,6 +1,6 @@
 import { portOf } from "../../base/address.js";
 import type { PortDirectory, PortEntry } from "../../base/port-directory.js";
-import { AMQP_MANAGEMENT, listeners } from "./listeners.js";
+import { listenersOf, managementPortsOf } from "./listeners.js";
 import type { Config } from "./settings.js";
 
 /** An advertised port takes precedence, because clients outside a container reach only that one. */
@@ -19,6 +19,8 @@ export const consolePorts = ({ client, http }: { readonly client: string; readon
 export const portsOf = (config: Config): PortDirectory => ({
   ...consolePorts({ client: config.advertise || config.listen, http: config.http.listen }),
   peer: entry("other brokers", "peerListen", config.peerListen, config.peerAdvertise),
-  [AMQP_MANAGEMENT.name]: entry("RabbitMQ's management API", AMQP_MANAGEMENT.setting, config.amqp.managementListen),
-  ...Object.fromEntries(listeners.map(({ name, title }) => [name, entry(`${title} clients`, `${name}.listen`, config[name].listen, config[name].advertise)])),
+  ...Object.fromEntries(managementPortsOf(config).map(({ name, fullTitle, setting, listen }) => [name, entry(fullTitle, setting, listen)])),
+  ...Object.fromEntries(
+    listenersOf(config).map(({ name, title, listen, advertise }) => [name, entry(`${title} clients`, `${name}.listen`, listen, advertise)]),
+  ),
 });

@@ -1,9 +1,9 @@
 import { type Document, isPair, visit } from "yaml";
 import { QuireError } from "../../base/errors.js";
 import { abridged } from "../../base/shown.js";
+import { numberAmbiguity } from "../../base/text/parse-units.js";
 import { decoderOf } from "./decoder.js";
 import { markedUnicode, unmarkedUnicode } from "./unicode.js";
-import { numberAmbiguity } from "./units.js";
 import { parseYaml, readSmallFile, YamlLimitError } from "./yaml-file.js";
 
 /**

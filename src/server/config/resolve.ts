@@ -1,11 +1,13 @@
 /** Combines the settings from the file, the environment and flags into one checked configuration, with the source of each value. */
 
 import { QuireError } from "../../base/errors.js";
+import type { Setting } from "../../base/settings/kinds.js";
+import type { SettingsByName } from "../../base/settings/protocol-settings.js";
 import { shortened, shown } from "../../base/shown.js";
 import { suggest } from "../../base/text/suggest.js";
 import { contradictions } from "./contradictions.js";
 import { isServiceVariable } from "./service-variables.js";
-import { type Config, flagOf, isSettingName, type Resolved, type SettingName, settingNames, settings, variableOf } from "./settings.js";
+import { type Config, flagOf, type Resolved, type SettingTable, variableOf } from "./settings.js";
 
 /** The variables that tell a command its cluster. `quire mirror` has them once for each of its two clusters. */
 const CONNECTION_VARIABLES = [
@@ -47,7 +49,8 @@ export interface Sources {
 }
 
 interface Given {
-  readonly name: SettingName;
+  readonly name: string;
+  readonly setting: Setting<unknown>;
   readonly raw: unknown;
   readonly origin: string;
 }
@@ -57,33 +60,33 @@ interface Given {
  *
  * @throws QuireError INVALID_SETTING with one line for each problem
  */
-export function resolve(sources: Sources): Resolved {
+export function resolveSettings({ settings, protocols }: SettingTable, sources: Sources): Resolved {
   const problems: string[] = [];
   const warnings: string[] = [];
-  const given = [...fromFile(sources, problems), ...fromEnvironment(sources, problems), ...fromFlags(sources, problems)];
+  const given = [...fromFile(settings, sources, problems), ...fromEnvironment(settings, sources, problems), ...fromFlags(settings, sources, problems)];
   const values: Record<string, unknown> = {};
   const origins: Record<string, string> = {};
-  for (const name of settingNames) {
-    values[name] = settings[name].default;
+  for (const [name, setting] of Object.entries(settings)) {
+    values[name] = setting.default;
     origins[name] = "default";
   }
-  for (const { name, raw, origin } of given) {
-    const parsed = settings[name].parse(raw);
+  for (const { name, setting, raw, origin } of given) {
+    const parsed = setting.parse(raw);
     if ("problem" in parsed) problems.push(`${name} is ${shown(raw)} (${origin}), which ${parsed.problem}`);
     else values[name] = parsed.value;
     if ("doubt" in parsed) warnings.push(`${name} is ${shown(raw)} (${origin}), which ${parsed.doubt}`);
     origins[name] = origin;
   }
-  const resolved = { config: nest(values), origins: origins as Record<SettingName, string>, warnings };
+  const resolved = { config: nest({ ...values, protocols }), origins: origins as Resolved["origins"], warnings };
   if (problems.length === 0) problems.push(...contradictions(resolved));
   if (problems.length > 0) throw new QuireError("INVALID_SETTING", listed(problems), { details: { problems: problems.length } });
   return resolved;
 }
 
 /** @throws QuireError INVALID_SETTING if a variable that begins with `QUIRE_` is unknown */
-export function checkEnvironment(environment: Readonly<Record<string, string | undefined>>): void {
+export function checkVariables({ settings }: SettingTable, environment: Readonly<Record<string, string | undefined>>): void {
   const problems: string[] = [];
-  fromEnvironment({ environment }, problems);
+  fromEnvironment(settings, { environment }, problems);
   if (problems.length > 0) throw new QuireError("INVALID_SETTING", listed(problems));
 }
 
@@ -93,13 +96,7 @@ function listed(problems: readonly string[]): string {
   return [...problems.slice(0, PROBLEMS_LISTED_MAX), ...(more > 0 ? [`and ${more.toLocaleString("en")} more`] : [])].join("\n");
 }
 
-/** Returns the value of a setting as text for users. */
-export function show(config: Config, name: SettingName): string {
-  const showAny = settings[name].show as (value: unknown) => string;
-  return showAny(settingValue(config, name));
-}
-
-export function settingValue(config: Config, name: SettingName): unknown {
+export function settingValue(config: Config, name: string): unknown {
   return name.split(".").reduce<unknown>((at, part) => (at as Record<string, unknown>)[part], config);
 }
 
@@ -108,15 +105,17 @@ const unknown = (what: string, wrong: string, known: readonly string[]): string 
   return `${what} ${shortened(wrong)} is not a setting${meant === undefined ? "; `quire config` lists them all" : `; did you mean ${meant}?`}`;
 };
 
-function fromFile({ file }: Sources, problems: string[]): Given[] {
+function fromFile(settings: SettingsByName, { file }: Sources, problems: string[]): Given[] {
   if (file === undefined || file.content === null || file.content === undefined) return [];
   if (typeof file.content !== "object" || Array.isArray(file.content)) {
     problems.push(`file ${file.name} is not a list of settings with their names, such as "nodeId: 1"`);
     return [];
   }
   const origin = file.origin ?? `file ${file.name}`;
-  return flatten(file.content, "").flatMap(([name, raw]) => {
-    if (isSettingName(name)) return [{ name, raw, origin }];
+  const settingNames = Object.keys(settings);
+  return flatten(settings, file.content).flatMap(([name, raw]) => {
+    const setting = Object.hasOwn(settings, name) ? settings[name] : undefined;
+    if (setting !== undefined) return [{ name, setting, raw, origin }];
     // YAML reads a section whose lines are all comments as null.
     if (raw === null && settingNames.some((known) => known.startsWith(`${name}.`))) return [];
     problems.push(`${origin}: ${unknown("setting", name, settingNames)}`);
@@ -128,32 +127,32 @@ function fromFile({ file }: Sources, problems: string[]): Given[] {
  * Returns the settings of a file by their full names, such as `log.level`. An object in place of a setting's value is kept, and the parser of the setting then
  * refuses it.
  */
-export function flatten(content: object, prefix: string): [string, unknown][] {
+export function flatten(settings: SettingsByName, content: object, prefix = ""): [string, unknown][] {
   return Object.entries(content).flatMap(([key, value]) => {
     const name = `${prefix}${key}`;
-    const isSection = typeof value === "object" && value !== null && !Array.isArray(value) && !isSettingName(name);
-    return isSection ? flatten(value, `${name}.`) : [[name, value] as [string, unknown]];
+    const isSection = typeof value === "object" && value !== null && !Array.isArray(value) && !Object.hasOwn(settings, name);
+    return isSection ? flatten(settings, value, `${name}.`) : [[name, value] as [string, unknown]];
   });
 }
 
-function fromEnvironment({ environment = {} }: Sources, problems: string[]): Given[] {
-  const names = new Map(settingNames.map((name) => [variableOf(name), name]));
+function fromEnvironment(settings: SettingsByName, { environment = {} }: Sources, problems: string[]): Given[] {
+  const names = new Map(Object.entries(settings).map(([name, setting]) => [variableOf(name), { name, setting }]));
   return Object.entries(environment).flatMap(([variable, raw]) => {
     if (!variable.startsWith("QUIRE_") || raw === undefined || OTHER_VARIABLES.includes(variable)) return [];
-    const name = names.get(variable);
-    if (name !== undefined) return [{ name, raw, origin: `environment ${variable}` }];
+    const found = names.get(variable);
+    if (found !== undefined) return [{ ...found, raw, origin: `environment ${variable}` }];
     if (isServiceVariable(variable, raw)) return [];
     problems.push(unknown("environment variable", variable, [...names.keys(), ...OTHER_VARIABLES]));
     return [];
   });
 }
 
-function fromFlags({ flags = {} }: Sources, problems: string[]): Given[] {
-  const names = new Map(settingNames.map((name) => [flagOf(name), name]));
+function fromFlags(settings: SettingsByName, { flags = {} }: Sources, problems: string[]): Given[] {
+  const names = new Map(Object.entries(settings).map(([name, setting]) => [flagOf(name), { name, setting }]));
   return Object.entries(flags).flatMap(([flag, raw]) => {
-    const name = names.get(flag);
+    const found = names.get(flag);
     if (raw === undefined) return [];
-    if (name !== undefined) return [{ name, raw, origin: `flag --${flag}` }];
+    if (found !== undefined) return [{ ...found, raw, origin: `flag --${flag}` }];
     problems.push(
       unknown(
         "flag",

@@ -1,5 +1,5 @@
 /** Finds settings of security that cannot work together, or that promise a protection which the broker would not have. */
-import { DEVICE_PREFIX, isStoredName } from "../../base/access/access-names.js";
+import { DEVICE_PREFIX } from "../../base/access/access-names.js";
 import { isLoopbackHost } from "../../base/address.js";
 import type { Resolved } from "./settings.js";
 
@@ -10,7 +10,7 @@ export const securityContradictions = (resolved: Resolved): string[] => [
   ...logins(resolved),
   ...jwt(resolved),
   ...fleets(resolved),
-  ...anonymous(resolved),
+  ...resolved.config.protocols.flatMap((protocol) => protocol.contradictions?.(resolved.config) ?? []),
   ...required(resolved),
 ];
 
@@ -37,14 +37,6 @@ function fleets({ config: { tls: files, auth } }: Resolved): string[] {
   if (files.deviceCaFiles.length > 0 && files.certFile === "")
     problems.push(`tls.deviceCaFiles is set, but devices can show certificates only with TLS; ${SET_TLS}`);
   return problems;
-}
-
-function anonymous({ config: { mqtt, auth, security } }: Resolved): string[] {
-  const user = mqtt.anonymousUser;
-  if (user === "") return [];
-  if (!isStoredName(user)) return [`mqtt.anonymousUser is ${JSON.stringify(user)}, which is not the name of a user; use characters from a-z 0-9 . _ - @`];
-  if (auth.administrators.includes(user)) return [`mqtt.anonymousUser is ${user}, who is in auth.administrators, so no rule would apply; choose another name`];
-  return security.required ? ["security.required is true, but mqtt.anonymousUser admits clients without a login; remove one of the two settings"] : [];
 }
 
 function jwt({ config }: Resolved): string[] {

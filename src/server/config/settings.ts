@@ -1,13 +1,9 @@
 /**
- * The table of a broker's settings: kind, unit, default, bounds and description of each. The names are those in the settings file. The environment variable for
+ * The settings of a broker's core: kind, unit, default, bounds and description of each. The names are those in the settings file. The environment variable for
  * `produce.batchBytesMax` is `QUIRE_PRODUCE_BATCH_BYTES_MAX`, and the flag is `--produce-batch-bytes-max`.
  */
 
 import { KIB, limits, MIB, timing } from "../../base/limits.js";
-import { topicBounds } from "../../base/topics/number-bounds.js";
-import { amqpSettings } from "../../protocols/amqp/model/amqp-settings.js";
-import { kafkaSettings } from "../../protocols/kafka/model/kafka-settings.js";
-import { mqttLimits } from "../../protocols/mqtt/model/mqtt-limits.js";
 import {
   address,
   addresses,
@@ -18,13 +14,14 @@ import {
   founders,
   hostNames,
   integer,
-  origins,
   retention,
   type Setting,
   text,
   userNames,
   yesOrNo,
-} from "./kinds.js";
+} from "../../base/settings/kinds.js";
+import type { HasProtocols, ProtocolSettings, SettingsByName, ValueOf } from "../../base/settings/protocol-settings.js";
+import { topicBounds } from "../../base/topics/number-bounds.js";
 import { listenerSettings } from "./listener-settings.js";
 import { tieringSettings } from "./tiering-settings.js";
 
@@ -34,7 +31,7 @@ const GIB = 1024 * MIB;
 
 const file = (doc: string): Setting<string> => text({ default: "", lengthMax: 4_096, doc });
 
-export const settings = {
+const settingsBeforeProtocols = {
   nodeId: {
     ...integer({ default: 1, min: 1, max: limits.nodeIdMax, doc: "Number of this broker. It is unique in the cluster and never changes." }),
     show: (nodeId: number): string => String(nodeId),
@@ -88,73 +85,9 @@ export const settings = {
   }),
   "http.readOnly": yesOrNo({ default: false, doc: "Whether the console is read-only." }),
   "http.openMetrics": yesOrNo({ default: false, doc: "Whether `/metrics` is served without credentials even if `auth.mode` is required." }),
+} as const;
 
-  ...listenerSettings({
-    ...kafkaSettings,
-    ...amqpSettings,
-    "mqtt.inflightMax": integer({
-      default: 64,
-      min: 1,
-      max: mqttLimits.inflight,
-      doc: "Maximum number of unacknowledged messages that an MQTT client is sent. Its Receive Maximum can lower it.",
-    }),
-    "mqtt.queuedMax": integer({
-      default: 100_000,
-      min: 1,
-      max: mqttLimits.queuedPerBroker,
-      doc: "Maximum number of messages that wait in memory for a slow MQTT client. The backlog of a persistent session does not count.",
-    }),
-    "mqtt.strictMessages": yesOrNo({ default: true, doc: "Whether MQTT keeps control characters from subscribers, and obeys or refuses job options." }),
-    "mqtt.emojiNames": yesOrNo({ default: true, doc: "Whether MQTT 3.1.1 subscribers get MQTT topics with emoji or other characters from U+FDD0 on." }),
-    "mqtt.receiveMax": integer({
-      default: 1_024,
-      min: 1,
-      max: 65_535,
-      doc: "Maximum number of unacknowledged messages that the broker takes from an MQTT client.",
-    }),
-    "mqtt.packetBytesMax": bytes({
-      default: 2 * MIB,
-      min: KIB,
-      max: 17 * MIB,
-      doc: "Maximum size of a packet from an MQTT client. A message must also fit into a record of its topic.",
-    }),
-    "mqtt.sessionExpiryMsMax": duration({
-      default: 30 * DAY_MS,
-      min: 0,
-      max: 3_650 * DAY_MS,
-      doc: "Longest time for which an MQTT session outlives its connection. Persistent sessions of MQTT 3.1.1 get this time.",
-    }),
-    "mqtt.keepAliveMsMax": duration({
-      default: 0,
-      min: 0,
-      max: 64_800 * SECOND_MS,
-      doc: "Keep-alive for MQTT 5 clients that ask for a longer one or for none. 0: no limit.",
-    }),
-    "mqtt.connectionsMax": integer({
-      default: 150_000,
-      min: 1,
-      max: 1_000_000,
-      doc: "Maximum number of MQTT connections of this broker. They get at most three quarters of its limit of open files.",
-    }),
-    "mqtt.anonymousUser": text({
-      default: "",
-      lengthMax: 128,
-      doc: "Admits MQTT clients without credentials, under the rules and quotas of this user. Without it, `auth.mode` decides.",
-    }),
-    "mqtt.origins": origins({
-      doc: "Web pages that may use MQTT without a password or token, beside those on `localhost` and on the broker's host. `*`: all.",
-    }),
-    "rocketmq.autoCreateTopics": yesOrNo({ default: false, doc: "Whether a missing topic is created when a RocketMQ client asks for its route." }),
-    "rocketmq.transactionCheckAfterMs": duration({
-      default: 60 * SECOND_MS,
-      min: 0,
-      max: 7 * DAY_MS,
-      doc: "Time after which a producer is first asked about an undecided half message, unless the message has its own.",
-    }),
-    "rocketmq.transactionCheckIntervalMs": duration({ default: 60 * SECOND_MS, min: 100, max: 7 * DAY_MS, doc: "Time between two checks of a half message." }),
-    "rocketmq.transactionChecksMax": integer({ default: 15, min: 1, max: 100_000, doc: "Number of checks after which an undecided half message is dead." }),
-  }),
-
+const settingsAfterProtocols = {
   "tls.certFile": file("PEM file with this broker's certificate. With it, all ports use TLS. The files are reloaded when they change."),
   "tls.keyFile": file("PEM file with the private key of `tls.certFile`."),
   "tls.caFile": file("PEM file with the authorities that issue the certificates of brokers."),
@@ -363,29 +296,38 @@ export const settings = {
   }),
 } as const;
 
-type Settings = typeof settings;
+export const coreSettings = { ...settingsBeforeProtocols, ...settingsAfterProtocols } as const;
+
+type Settings = typeof coreSettings;
 export type SettingName = keyof Settings;
-type ValueOf<S> = S extends Setting<infer T> ? T : never;
 type TopLevel = { readonly [K in SettingName as K extends `${string}.${string}` ? never : K]: ValueOf<Settings[K]> };
 type SectionName = SettingName extends infer K ? (K extends `${infer Section}.${string}` ? Section : never) : never;
 type Section<S extends string> = { readonly [K in SettingName as K extends `${S}.${infer Name}` ? Name : never]: ValueOf<Settings[K]> };
 
 /** The checked values of all settings. Settings with a dot in their name are nested: `config.produce.batchBytesMax`. */
-export type Config = TopLevel & { readonly [S in SectionName]: Section<S> };
+export type Config = TopLevel & HasProtocols & { readonly [S in SectionName]: Section<S> };
 
 export interface Resolved {
   readonly config: Config;
   /** The source of each value as text for users: `default`, `file quire.yaml`, `environment QUIRE_NODE_ID`, `flag --node-id`. */
-  readonly origins: Readonly<Record<SettingName, string>>;
+  readonly origins: Readonly<Record<SettingName, string> & Record<string, string>>;
   /** One line for each value that was accepted although it is ambiguous. */
   readonly warnings: readonly string[];
 }
 
-export const settingNames = Object.keys(settings) as readonly SettingName[];
-export const isSettingName = (name: string): name is SettingName => Object.hasOwn(settings, name);
+/** All settings of a broker: those of the core and those of its protocols. */
+export interface SettingTable extends HasProtocols {
+  /** By their full names, in the order of help texts. */
+  readonly settings: SettingsByName;
+}
+
+export const settingTable = (protocols: readonly ProtocolSettings[]): SettingTable => ({
+  protocols,
+  settings: { ...settingsBeforeProtocols, ...listenerSettings(protocols), ...settingsAfterProtocols },
+});
 
 const words = (name: string): string => name.replace(/[.]/g, "-").replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 /** Returns the flag of a setting without its leading dashes: `produce-batch-bytes-max` for `produce.batchBytesMax`. */
-export const flagOf = (name: SettingName): string => words(name);
+export const flagOf = (name: string): string => words(name);
 /** Returns the environment variable of a setting: `QUIRE_PRODUCE_BATCH_BYTES_MAX` for `produce.batchBytesMax`. */
-export const variableOf = (name: SettingName): string => `QUIRE_${words(name).replaceAll("-", "_").toUpperCase()}`;
+export const variableOf = (name: string): string => `QUIRE_${words(name).replaceAll("-", "_").toUpperCase()}`;

@@ -1,6 +1,6 @@
 /** The part of the table in settings.ts for tiered storage. */
 import { MIB } from "../../base/limits.js";
-import { bytes, choice, duration, text, yesOrNo } from "./kinds.js";
+import { bytes, choice, duration, text, yesOrNo } from "../../base/settings/kinds.js";
 
 const SECOND_MS = 1000;
 const DAY_MS = 86_400_000;

@@ -2,7 +2,7 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { type Document, type DocumentOptions, Lexer, type ParseOptions, Parser, parseDocument, visit } from "yaml";
 import { KIB } from "../../base/limits.js";
-import { formatBytes } from "./units.js";
+import { formatBytes } from "../../base/text/exact-units.js";
 
 const FILE_BYTES_MAX = 256 * KIB;
 const DEPTH_MAX = 20;

@@ -21,7 +21,7 @@ export interface Listener {
   stop(graceMs: number): Promise<void>;
 }
 
-/** A row of the table in config/listeners.ts, with this broker's addresses (`host:port`). */
+/** The listener of a protocol, with this broker's addresses (`host:port`). */
 export interface ListenerPort {
   readonly name: string;
   readonly title: string;

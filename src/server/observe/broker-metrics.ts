@@ -1,4 +1,5 @@
-import { type LabelValues, type MetricName, metrics } from "../../base/metrics/metrics.js";
+import { assert } from "../../base/assert.js";
+import { coreMetrics, type LabelValues, type MetricName, type MetricTable } from "../../base/metrics/metrics.js";
 import type { Clock, Counter, Histogram, Metrics } from "../../base/ports.js";
 import type { MetricFamily } from "./metric-family.js";
 
@@ -74,11 +75,13 @@ interface Metric {
  */
 export class BrokerMetrics implements Metrics {
   readonly #clock: Clock;
+  readonly #table: MetricTable;
   readonly #seriesMax: number;
   readonly #metrics = new Map<MetricName, Metric>();
 
-  constructor({ clock, seriesMax = SERIES_MAX }: { readonly clock: Clock; readonly seriesMax?: number }) {
+  constructor({ clock, table = coreMetrics, seriesMax = SERIES_MAX }: { readonly clock: Clock; readonly table?: MetricTable; readonly seriesMax?: number }) {
     this.#clock = clock;
+    this.#table = table;
     this.#seriesMax = seriesMax;
   }
 
@@ -87,11 +90,11 @@ export class BrokerMetrics implements Metrics {
   }
 
   histogram<Name extends MetricName<"histogram">>(name: Name, labels: LabelValues<Name>): Histogram {
-    return this.#seriesOf(name, labels, (labelValues) => new HistogramSeries(labelValues, metrics[name].buckets));
+    return this.#seriesOf(name, labels, (labelValues) => new HistogramSeries(labelValues, this.#declarationOf(name).buckets));
   }
 
   removeHistogram<Name extends MetricName<"histogram">>(name: Name, labels: LabelValues<Name>): void {
-    this.#metrics.get(name)?.series.delete(JSON.stringify(valuesOf(metrics[name].labels, labels)));
+    this.#metrics.get(name)?.series.delete(JSON.stringify(valuesOf(this.#declarationOf(name).labels, labels)));
   }
 
   gauge<Name extends MetricName<"gauge">>(name: Name, read: (report: (value: number, labels: LabelValues<Name>) => void) => void): void {
@@ -117,7 +120,7 @@ export class BrokerMetrics implements Metrics {
       if (count > 0) omitted.push({ name, count });
     }
     families.push({
-      ...declarationOf("quire_series_omitted"),
+      ...this.#declarationOf("quire_series_omitted"),
       labelValues: omitted.map(({ name }) => name),
       numbers: omitted.map(({ count }) => count),
     });
@@ -125,7 +128,7 @@ export class BrokerMetrics implements Metrics {
   }
 
   #read(name: MetricName, { series, readers, omitted }: Metric): { family: MetricFamily; count: number } {
-    const declaration = declarationOf(name);
+    const declaration = this.#declarationOf(name);
     const labelValues: string[] = [];
     const numbers: number[] = [];
     for (const one of series.values()) {
@@ -154,7 +157,7 @@ export class BrokerMetrics implements Metrics {
   /** Returns the series with these labels. Above the limit, the returned series is never exported. */
   #seriesOf<S extends Series>(name: MetricName, labels: Labels, create: (labelValues: readonly string[]) => S): S {
     const metric = this.#metric(name);
-    const labelValues = valuesOf(metrics[name].labels, labels);
+    const labelValues = valuesOf(this.#declarationOf(name).labels, labels);
     const key = JSON.stringify(labelValues);
     const known = metric.series.get(key);
     // The cast is safe, because all series of a metric have the type that the table declares for it.
@@ -164,11 +167,12 @@ export class BrokerMetrics implements Metrics {
     else if (metric.omitted.size < this.#seriesMax) metric.omitted.add(key);
     return created;
   }
-}
 
-function declarationOf(name: MetricName): Omit<MetricFamily, "labelValues" | "numbers"> {
-  const metric = metrics[name];
-  return { name, type: metric.type, help: metric.help, labels: metric.labels, buckets: "buckets" in metric ? metric.buckets : [] };
+  #declarationOf(name: string): Omit<MetricFamily, "labelValues" | "numbers"> {
+    const metric = this.#table[name];
+    assert(metric !== undefined, () => `the metric ${name} is declared`);
+    return { name, type: metric.type, help: metric.help, labels: metric.labels, buckets: metric.buckets ?? [] };
+  }
 }
 
 const valuesOf = (names: readonly string[], labels: Labels): string[] => names.map((name) => labels[name] ?? "");

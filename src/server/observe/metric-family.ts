@@ -1,4 +1,4 @@
-import type { metrics } from "../../base/metrics/metrics.js";
+import type { Metric } from "../../base/metrics/metrics.js";
 
 /**
  * All time series of one metric at one moment. Numbers and texts are in flat lists, which a broker passes to another thread several times faster than an object
@@ -6,7 +6,7 @@ import type { metrics } from "../../base/metrics/metrics.js";
  */
 export interface MetricFamily {
   readonly name: string;
-  readonly type: (typeof metrics)[keyof typeof metrics]["type"];
+  readonly type: Metric["type"];
   readonly help: string;
   readonly labels: readonly string[];
   /** The upper bounds of a histogram's buckets. Empty for other types. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { type ClusterFlags, chooseCluster, clusterOptions } from "../../../src/cli/access/choose-cluster.js";
 import { changeProfile, isExposed, type Profile, readProfile } from "../../../src/cli/access/profile.js";
-import { checkEnvironment } from "../../../src/server/config/resolve.js";
+import { checkEnvironment } from "../../../src/node/settings.js";
 import { temporaryFolder } from "../../support/direct-files.js";
 
 const settings = { brokers: ["a:1", "b:1"], caFile: "/ca.crt", user: "ann", token: "stored" };

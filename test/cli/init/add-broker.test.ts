@@ -4,8 +4,10 @@ import { appendFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
+import { resolve } from "../../../src/node/settings.js";
+import { kafkaConfig } from "../../../src/protocols/kafka/model/kafka-settings.js";
+import { listenersOf } from "../../../src/server/config/listeners.js";
 import { readSettingsFile } from "../../../src/server/config/read-file.js";
-import { resolve } from "../../../src/server/config/resolve.js";
 import { Workspace } from "../certs/workspace.js";
 
 const fileOf = (space: Workspace, nodeId: number): string => join(space.root, `broker-${nodeId}`, "quire.yaml");
@@ -35,7 +37,7 @@ test("a new machine gets the settings of the cluster with its own identity, and 
     ...{ nodeId: 4, rack: "west", peers: [], join: ["a:9801", "b:9801", "c:9801"] },
     ...{ listen: "[::]:9701", advertise: "[fd00::4]:9701", peerListen: "[::]:9801", peerAdvertise: "[fd00::4]:9801" },
     http: { ...first.http, listen: "[::]:9601" },
-    kafka: { ...first.kafka, listen: "[::]:9092", advertise: "[fd00::4]:19092" },
+    kafka: { ...kafkaConfig(first), listen: "[::]:9092", advertise: "[fd00::4]:19092" },
   });
   assert.ok(new X509Certificate(space.read("broker-4/broker.crt")).checkIP("fd00::4"));
   assert.equal(space.read("broker-4/quire.service"), space.read("broker-1/quire.service"));
@@ -50,7 +52,9 @@ test("a broker on this machine gets the next ports, and no file of another broke
   await space.succeed("init", "localhost", "localhost", "localhost", "--mqtt");
   assert.match(await space.refusal("broker", "add", "localhost", "--port", "9702"), /another broker has/);
   await space.succeed("broker", "add", "localhost");
-  const { listen, peerListen, http, mqtt } = configOf(space, 4);
-  assert.deepEqual([listen, peerListen, http.listen, mqtt.listen], ["localhost:9704", "localhost:9804", "localhost:9604", "localhost:1886"]);
+  const added = configOf(space, 4);
+  const { listen, peerListen, http } = added;
+  const mqtt = listenersOf(added).find(({ name }) => name === "mqtt");
+  assert.deepEqual([listen, peerListen, http.listen, mqtt?.listen], ["localhost:9704", "localhost:9804", "localhost:9604", "localhost:1886"]);
   assert.doesNotMatch(space.read("broker-4/quire.yaml"), /broker-1/);
 });

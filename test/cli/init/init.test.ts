@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { namesIn } from "../../../src/cli/certs/files.js";
+import { resolve } from "../../../src/node/settings.js";
 import { readSettingsFile } from "../../../src/server/config/read-file.js";
-import { resolve } from "../../../src/server/config/resolve.js";
 import type { Config } from "../../../src/server/config/settings.js";
 import { Workspace } from "../certs/workspace.js";
 

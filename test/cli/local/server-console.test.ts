@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import { startServerConsole } from "../../../src/cli/local/server-console.js";
-import { resolve } from "../../../src/server/config/resolve.js";
+import { resolve } from "../../../src/node/settings.js";
 import { recordingLogger } from "../../support/recording-logger.js";
 
 test("a broker whose default port for HTTP is in use runs without HTTP, and one whose chosen port is in use does not start", async (context) => {

@@ -6,7 +6,7 @@ import { type TestContext, test } from "node:test";
 import { checkMachine } from "../../../src/cli/machine/check-machine.js";
 import { encodeCheckedJson } from "../../../src/core/storage/checked-json.js";
 import { newBrokers } from "../../../src/node/new-brokers.js";
-import { resolve } from "../../../src/server/config/resolve.js";
+import { resolve } from "../../../src/node/settings.js";
 
 const check = (content: object): void => checkMachine(resolve({ file: { name: "quire.yaml", content } }).config);
 

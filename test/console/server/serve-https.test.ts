@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { silentLogger } from "../../../src/base/ports.js";
 import { startServerConsole } from "../../../src/cli/local/server-console.js";
-import { resolve } from "../../../src/server/config/resolve.js";
+import { resolve } from "../../../src/node/settings.js";
 import type { CertificateFiles } from "../../support/certificates.js";
 import { until } from "../../support/until.js";
 import { connectTls, ours, pemOf, portOf, read } from "../../wire/tls/tls-fixture.js";

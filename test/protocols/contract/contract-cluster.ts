@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { untilComplete } from "../../../src/cli/status/until-complete.js";
 import type { Quire } from "../../../src/client/index.js";
-import { listeners } from "../../../src/server/config/listeners.js";
+import { listeners } from "../../../src/node/settings.js";
 import { makeCertificates } from "../../support/certificates.js";
 import { InProcessCluster, STEADY_LEADERS } from "../../support/in-process-cluster.js";
 import { until, WAIT_MS_MAX } from "../../support/until.js";

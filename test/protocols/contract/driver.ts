@@ -1,12 +1,11 @@
 /** What the contract suite needs from a protocol. A driver is a minimal client: it neither retries a refusal nor connects again. */
 import type { Permission } from "../../../src/base/access/access.js";
 import type { Quire } from "../../../src/client/index.js";
-import type { ProtocolName } from "../../../src/server/config/listeners.js";
 
 export interface Driver {
   readonly name: string;
   /** Selects the port of the broker. */
-  readonly protocol: ProtocolName | "grpc";
+  readonly protocol: string | "grpc";
   /** If false, the suite connects to a broker that does not lead the topic. */
   readonly needsLeader: boolean;
   /** Whether clients log in only with access keys. `Credentials.token` is then the id and the secret, with a space between them. */

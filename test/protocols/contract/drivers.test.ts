@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { listeners } from "../../../src/server/config/listeners.js";
+import { listeners } from "../../../src/node/settings.js";
 import { drivers } from "./drivers.js";
 
 test("each row of the table of listeners has a driver for the contract suite, which needs a leader only if the row says so", () => {

@@ -4,8 +4,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { PROTOCOL_NAME } from "../../../src/base/cluster/listener-addresses.js";
-import { listeners } from "../../../src/server/config/listeners.js";
-import { settingNames } from "../../../src/server/config/settings.js";
+import { listeners, settingNames } from "../../../src/node/settings.js";
 
 test("a new row is enough for the settings, their checks, the doctor, and the commands dev, init and cluster status", async () => {
   const claims = fileURLToPath(new URL("invented-listener/claims-program.js", import.meta.url));

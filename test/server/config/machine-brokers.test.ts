@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { machineOf } from "../../../src/core/cluster/failure-domains.js";
+import { resolve } from "../../../src/node/settings.js";
+import { kafkaConfig } from "../../../src/protocols/kafka/model/kafka-settings.js";
 import { machineBrokers } from "../../../src/server/config/machine-brokers.js";
-import { resolve } from "../../../src/server/config/resolve.js";
 import { node } from "../../core/cluster/examples.js";
 
 const configOf = (content: object) => resolve({ file: { name: "quire.yaml", content } }).config;
@@ -22,7 +23,7 @@ test("the first broker has the given settings, and each further one its own id, 
     ...{ listen: "0.0.0.0:9703", advertise: "b:19703", peerListen: "0.0.0.0:9803", peerAdvertise: "b:9803" },
     ...{ peers: [], join: ["b:9801", "a:9801", "c:9801"] },
     http: { ...given.http, listen: "127.0.0.1:9603" },
-    kafka: { ...given.kafka, listen: "0.0.0.0:9094" },
+    kafka: { ...kafkaConfig(given), listen: "0.0.0.0:9094" },
     tls: { ...given.tls, certFile: join("etc", "broker-2002", "broker.crt"), keyFile: join("etc", "broker-2002", "broker.key") },
   });
 });

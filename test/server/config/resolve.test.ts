@@ -7,12 +7,14 @@ import fc from "fast-check";
 import iconv from "iconv-lite";
 import { QuireError } from "../../../src/base/errors.js";
 import { limits, MIB } from "../../../src/base/limits.js";
+import { formatBytes, formatDuration } from "../../../src/base/text/exact-units.js";
+import { parseBytes, parseDuration } from "../../../src/base/text/parse-units.js";
 import { suggest } from "../../../src/base/text/suggest.js";
+import { checkEnvironment, resolve, settingNames, settings, show } from "../../../src/node/settings.js";
 import { readSettingsFile } from "../../../src/server/config/read-file.js";
-import { checkEnvironment, resolve, type Sources, settingValue, show } from "../../../src/server/config/resolve.js";
+import { type Sources, settingValue } from "../../../src/server/config/resolve.js";
 import { isServiceVariable } from "../../../src/server/config/service-variables.js";
-import { flagOf, settingNames, settings, variableOf } from "../../../src/server/config/settings.js";
-import { formatBytes, formatDuration, parseBytes, parseDuration } from "../../../src/server/config/units.js";
+import { coreSettings, flagOf, variableOf } from "../../../src/server/config/settings.js";
 
 const file = (content: unknown): Sources => ({ file: { name: "quire.yaml", content } });
 const refusal = (sources: Sources): string => {
@@ -31,20 +33,20 @@ test("without any source, every setting has its default, and the defaults do not
   assert.equal(config.listen, "127.0.0.1:9701");
   assert.equal(config.produce.batchBytesMax, limits.batchBytes);
   assert.equal(config.timing.electionTimeoutMs, 1000);
-  for (const name of settingNames) {
-    assert.deepEqual(settingValue(config, name), settings[name].default, name);
+  for (const [name, setting] of Object.entries(settings)) {
+    assert.deepEqual(settingValue(config, name), setting.default, name);
     assert.equal(origins[name], "default", name);
   }
 });
 
 test("every setting parses its own formatted value", () => {
   const { config } = resolve({});
-  for (const name of settingNames) assert.deepEqual(settings[name].parse(show(config, name)), { value: settings[name].default }, name);
+  for (const [name, setting] of Object.entries(settings)) assert.deepEqual(setting.parse(show(config, name)), { value: setting.default }, name);
 });
 
 test("a node id is shown as it is typed, and other numbers with separators", () => {
-  assert.equal(settings.nodeId.show(1_004), "1004");
-  assert.equal(settings["streams.perBrokerMax"].show(1_004), "1,004");
+  assert.equal(coreSettings.nodeId.show(1_004), "1004");
+  assert.equal(coreSettings["streams.perBrokerMax"].show(1_004), "1,004");
 });
 
 test("flags override the environment, the environment overrides the file, and the source of each value is recorded", () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { resolve } from "../../../src/node/settings.js";
 import { exposureOf } from "../../../src/server/config/exposure.js";
-import { resolve } from "../../../src/server/config/resolve.js";
 import type { Config } from "../../../src/server/config/settings.js";
 
 const configOf = (content: object): Config => resolve({ file: { name: "quire.yaml", content } }).config;

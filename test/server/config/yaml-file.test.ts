@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { readProfile } from "../../../src/cli/access/profile.js";
+import { resolve } from "../../../src/node/settings.js";
 import { readSettingsFile } from "../../../src/server/config/read-file.js";
-import { resolve } from "../../../src/server/config/resolve.js";
 import { DEEP_JSON, HUGE_TEXT } from "../../support/extreme-values.js";
 
 const folder = mkdtempSync(join(tmpdir(), "quire-yaml-"));

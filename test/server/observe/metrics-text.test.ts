@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { metrics } from "../../../src/base/metrics/metrics.js";
+import { installedMetrics as metrics } from "../../../src/installed/metrics.js";
 import type { MetricFamily } from "../../../src/server/observe/metric-family.js";
 import { formatMetrics, type MetricsFormat } from "../../../src/server/observe/metrics-text.js";
 import { withoutPrometheus } from "../../deploy/promtool.js";

@@ -3,8 +3,7 @@ import type { ProcessUsage } from "../../../src/base/ports.js";
 import type { TierStore } from "../../../src/core/broker/tiers/tiers-port.js";
 import { type RunningBroker, startBroker } from "../../../src/node/broker.js";
 import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";
-import type { ProtocolName } from "../../../src/server/config/listeners.js";
-import { resolve } from "../../../src/server/config/resolve.js";
+import { resolve } from "../../../src/node/settings.js";
 import type { Config } from "../../../src/server/config/settings.js";
 // A broker loads its listener on demand. That takes real time, during which the simulated time would go on.
 import "../../../src/protocols/amqp/listener/amqp-listener.js";
@@ -50,7 +49,7 @@ export interface SimBrokerOptions {
   /** Whether the broker takes regular measurements, without which no disk is relieved. */
   readonly measures?: boolean;
   /** The protocols that the broker serves beside gRPC, at their usual ports. */
-  readonly listeners?: readonly ProtocolName[];
+  readonly listeners?: readonly string[];
   /** Further settings, by the names of their flags. */
   readonly flags?: Readonly<Record<string, string>>;
   /** Used if the flags name a store. */

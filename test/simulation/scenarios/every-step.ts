@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { relative } from "node:path";
 import type { CreateTopicOptions } from "../../../src/client/index.js";
-import type { ProtocolName } from "../../../src/server/config/listeners.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 
@@ -28,7 +27,7 @@ export interface EveryStepOptions extends StepFault {
   /** The time from the fault until the broker starts again or its links work again. Default: 5 s. */
   readonly repairAfterMs?: number | "never";
   readonly topic?: CreateTopicOptions;
-  readonly listeners?: readonly ProtocolName[];
+  readonly listeners?: readonly string[];
   /** The number of steps, if a run without a fault has counted them already. */
   readonly steps?: number | undefined;
   /** Gets the number of steps, and of those that have had the fault. */

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { nodeId, replicaId, replicaSetId } from "../../../src/base/ids.js";
 import { remedyFor } from "../../../src/cli/doctor/ask-cluster.js";
 import { leaderlessSets } from "../../../src/cli/doctor/leaderless-sets.js";
-import { resolve } from "../../../src/server/config/resolve.js";
+import { resolve } from "../../../src/node/settings.js";
 import { checkClock } from "../../../src/tools/doctor/check-clock.js";
 import { judgeMount, judgeOpenFiles, judgeSpace, judgeSync } from "../../../src/tools/doctor/check-disk.js";
 import { checkQuorums } from "../../../src/tools/doctor/check-quorums.js";

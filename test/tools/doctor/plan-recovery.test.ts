@@ -7,8 +7,8 @@ import { makeFoundingRecord } from "../../../src/core/cluster/formation/cluster-
 import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.js";
 import { planConfiguration } from "../../../src/core/cluster/reconcile-plan.js";
 import type { Configuration, Doubt } from "../../../src/core/consensus/types.js";
+import { resolve } from "../../../src/node/settings.js";
 import { topicDefaultsOf } from "../../../src/node/topic-defaults.js";
-import { resolve } from "../../../src/server/config/resolve.js";
 import { checkLogs } from "../../../src/tools/doctor/check-contents.js";
 import type { Copy, PartitionFacts } from "../../../src/tools/doctor/folder-contents.js";
 import { stepsOf } from "../../../src/tools/doctor/recovery/broker-steps.js";

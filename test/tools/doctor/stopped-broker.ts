@@ -4,7 +4,7 @@ import os from "node:os";
 import { join } from "node:path";
 import { connect, type Quire } from "../../../src/client/index.js";
 import { startBroker } from "../../../src/node/broker.js";
-import { resolve } from "../../../src/server/config/resolve.js";
+import { resolve } from "../../../src/node/settings.js";
 import type { Config } from "../../../src/server/config/settings.js";
 import { freePorts } from "../../../src/tools/local-cluster/free-ports.js";
 import { WAIT_MS_MAX } from "../../support/until.js";

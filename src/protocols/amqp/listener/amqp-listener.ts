@@ -1,4 +1,6 @@
+import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import type { Listener, ListenerParts, SocketListener } from "../../../server/listener/listener.js";
+import { amqpMetrics } from "../model/amqp-metrics.js";
 import type { AmqpView } from "../state/amqp-info.js";
 import { createParts } from "./channel/create-parts.js";
 import type { AmqpEdge } from "./connection/amqp-edge.js";
@@ -45,13 +47,13 @@ export class AmqpListener implements Listener {
         return connection;
       },
     });
-    metrics.gauge("quire_amqp_channels", (report) =>
+    metricsOf(metrics, amqpMetrics).gauge("quire_amqp_channels", (report) =>
       report(
         this.#sum(({ channels }) => channels),
         {},
       ),
     );
-    metrics.gauge("quire_amqp_blocked_connections", (report) =>
+    metricsOf(metrics, amqpMetrics).gauge("quire_amqp_blocked_connections", (report) =>
       report(
         this.#sum(({ isBlocked }) => Number(isBlocked)),
         {},

@@ -1,34 +1,59 @@
-/** The part of the table in settings.ts for AMQP clients. */
-import { address, choice, duration, text } from "../../../server/config/kinds.js";
+/** The listener and the settings of AMQP. */
+import { AMQP_LEVEL } from "../../../base/feature-level.js";
+import { address, choice, duration, text } from "../../../base/settings/kinds.js";
+import { type HasProtocols, type ManagementPort, type ProtocolSettings, type SectionOf, sectionOf } from "../../../base/settings/protocol-settings.js";
 
-export const amqpSettings = {
-  "amqp.managementListen": address({
+export const AMQP_MANAGEMENT: ManagementPort = {
+  name: "amqp-management",
+  title: "management API",
+  fullTitle: "RabbitMQ's management API",
+  key: "managementListen",
+  path: "/api/",
+  usualPort: 15_672,
+  featureLevel: AMQP_LEVEL,
+};
+
+const settings = {
+  managementListen: address({
     default: "off",
     portMin: 0,
     canBeOff: true,
     doc: "Address on which this broker serves RabbitMQ's management API, usually with port 15672. off: disabled.",
   }),
-  "amqp.confirmNeeds": choice({
+  confirmNeeds: choice({
     default: "controller",
     of: ["nothing", "controller", "all-brokers"],
     doc: "The brokers that must be in reach before an AMQP message is confirmed. controller: it misses no binding of a stored queue. all-brokers: it misses no temporary queue either, but confirms fail while any broker is down. nothing: this broker routes with the bindings that it knows.",
   }),
-  "amqp.product": text({
+  product: text({
     default: "Quire",
     lengthMin: 1,
     lengthMax: 255,
     doc: "Product name that this broker reports to AMQP clients. Some clients use extensions only with RabbitMQ.",
   }),
-  "amqp.version": text({
+  version: text({
     default: "4.2.0",
     lengthMin: 1,
     lengthMax: 255,
     doc: "Version that this broker reports to AMQP clients, which read it as a RabbitMQ version.",
   }),
-  "amqp.suspendedRouteMs": duration({
+  suspendedRouteMs: duration({
     default: 300_000,
     min: 0,
     max: 3_650 * 86_400_000,
     doc: "How long messages are refused for a binding or alternate exchange whose author has lost a permission. Later ones skip it.",
   }),
 };
+
+export const amqpSettings: ProtocolSettings = {
+  name: "amqp",
+  title: "AMQP",
+  usualPort: 5672,
+  featureLevel: AMQP_LEVEL,
+  clientsFindLeaders: false,
+  connectWith: (addresses) => addresses.map((address) => `amqp://${address}`).join(" "),
+  management: AMQP_MANAGEMENT,
+  settings,
+};
+
+export const amqpConfig = (config: HasProtocols): SectionOf<typeof settings> => sectionOf(config, { name: amqpSettings.name, settings });

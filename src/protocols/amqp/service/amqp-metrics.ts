@@ -1,7 +1,9 @@
 import { sumOf } from "../../../base/algorithms/sum-of.js";
+import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import type { Metrics } from "../../../base/ports.js";
 import type { QueueGroupReport } from "../../../server/statistics/broker-report.js";
 import type { MeasuredQueue } from "../../../server/statistics/queue-meter.js";
+import { amqpMetrics } from "../model/amqp-metrics.js";
 import { isBuiltIn } from "../model/descriptions.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 
@@ -12,7 +14,8 @@ const STATES: Readonly<Record<string, (report: QueueGroupReport) => number>> = {
 };
 
 /** Registers the metrics of AMQP's objects. If a metric has too many series, the first ones are kept, so the fullest queues come first. */
-export function addAmqpMetrics(metrics: Metrics, { view, amqp }: AmqpRouting, measured: () => readonly MeasuredQueue[]): void {
+export function addAmqpMetrics(brokerMetrics: Metrics, { view, amqp }: AmqpRouting, measured: () => readonly MeasuredQueue[]): void {
+  const metrics = metricsOf(brokerMetrics, amqpMetrics);
   metrics.gauge("quire_amqp_objects", (each) => {
     if (view.amqp.version === 0 && amqp.temporary.list("/").length === 0) return;
     const vhosts = view.amqp.vhosts();

@@ -1,6 +1,7 @@
 import { type QuireError, toQuireError } from "../../../base/errors.js";
 import { compileFilter } from "../../../base/filters/compile-filter.js";
 import { offset } from "../../../base/ids.js";
+import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import { onAbort } from "../../../base/on-abort.js";
 import type { Position } from "../../../core/broker/data-plane-port.js";
 import type { FollowedBatches } from "../../../server/routing/streams/follow/feed-reader.js";
@@ -9,6 +10,7 @@ import { followTopic } from "../../../server/routing/streams/follow.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
 import { RecordsCursor } from "../../../wire/codecs/records-codec.js";
 import { amqpLimits } from "../model/amqp-limits.js";
+import { amqpMetrics } from "../model/amqp-metrics.js";
 import { amqpQueueNotFound } from "../model/amqp-refusals.js";
 import { longField, withField } from "../model/field-table.js";
 import { messageOfRecord } from "../model/message-record.js";
@@ -131,7 +133,9 @@ export class StreamSubscription implements Subscription {
   async #skipUnreadable({ reason, details }: QuireError): Promise<boolean> {
     const [partition, first, next] = [Number(details["partition"]), Number(details["offset"]), Number(details["nextOffset"])];
     if ((reason !== "CORRUPT_BATCH" && reason !== "RECORD_TOO_LARGE") || Number.isNaN(partition + first + next)) return false;
-    this.#reading.routing.brokerMetrics.counter("quire_amqp_stream_skipped_total", {}).add(next - first);
+    metricsOf(this.#reading.routing.brokerMetrics, amqpMetrics)
+      .counter("quire_amqp_stream_skipped_total", {})
+      .add(next - first);
     this.#positions.set(partition, next);
     await this.#follow();
     return true;

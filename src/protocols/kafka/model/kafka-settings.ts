@@ -1,25 +1,42 @@
-/** The part of the table in settings.ts for Kafka clients. */
-import { limits } from "../../../base/limits.js";
-import { duration, integer, yesOrNo } from "../../../server/config/kinds.js";
+/** The listener and the settings of Kafka. */
 
-export const kafkaSettings = {
-  "kafka.autoCreateTopics": yesOrNo({ default: false, doc: "Whether a missing topic is created when a Kafka client asks for it." }),
-  "kafka.defaultPartitions": integer({
+import { KAFKA_LEVEL } from "../../../base/feature-level.js";
+import { limits } from "../../../base/limits.js";
+import { duration, integer, yesOrNo } from "../../../base/settings/kinds.js";
+import { type HasProtocols, type ProtocolSettings, type SectionOf, sectionOf } from "../../../base/settings/protocol-settings.js";
+
+const settings = {
+  autoCreateTopics: yesOrNo({ default: false, doc: "Whether a missing topic is created when a Kafka client asks for it." }),
+  defaultPartitions: integer({
     default: 1,
     min: 1,
     max: limits.partitionsPerTopic,
     doc: "Partitions of a topic for which a Kafka client names no number.",
   }),
-  "kafka.initialRebalanceDelayMs": duration({
+  initialRebalanceDelayMs: duration({
     default: 300,
     min: 0,
     max: 60_000,
     doc: "How long the first rebalance of an empty Kafka group waits for each additional member.",
   }),
-  "kafka.sessionTimeoutMs": duration({
+  sessionTimeoutMs: duration({
     default: 45_000,
     min: 1_000,
     max: 1_800_000,
     doc: "A Kafka consumer with group.protocol=consumer leaves its group after this time without a heartbeat. Classic consumers choose their own.",
   }),
 };
+
+export const kafkaSettings: ProtocolSettings = {
+  name: "kafka",
+  title: "Kafka",
+  usualPort: 9092,
+  featureLevel: KAFKA_LEVEL,
+  clientsFindLeaders: true,
+  connectWith: (addresses) => `bootstrap.servers=${addresses.join(",")}`,
+  // Kafka creates missing topics by default, and its tutorials rely on that.
+  dev: { settings: { autoCreateTopics: "true" }, effect: "missing topics are created for them" },
+  settings,
+};
+
+export const kafkaConfig = (config: HasProtocols): SectionOf<typeof settings> => sectionOf(config, { name: kafkaSettings.name, settings });

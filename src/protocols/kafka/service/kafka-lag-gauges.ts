@@ -1,9 +1,15 @@
+import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import type { Clock, Metrics } from "../../../base/ports.js";
 import { addLagGauges, type Lags } from "../../../server/statistics/lag-gauges.js";
+import { kafkaMetrics } from "../model/kafka-metrics.js";
 import type { MeasuredKafkaLags } from "./kafka-group-lags.js";
 
 export function addKafkaLagGauges(metrics: Metrics, measured: () => MeasuredKafkaLags | undefined, clock: Clock): void {
-  addLagGauges(metrics, "quire_kafka_group", () => lagsOf(measured()), clock);
+  addLagGauges(
+    (suffix, read) => metricsOf(metrics, kafkaMetrics).gauge(`quire_kafka_group_${suffix}`, read),
+    () => lagsOf(measured()),
+    clock,
+  );
 }
 
 /** Leaves out the sums of groups whose lag is unknown in a partition, because they would be too low. A stall in another partition is known nevertheless. */

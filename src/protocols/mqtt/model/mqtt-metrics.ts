@@ -1,4 +1,4 @@
-/** The part of the table in `metrics.ts` for MQTT. */
+/** The metrics of MQTT. */
 export const mqttMetrics = {
   quire_mqtt_sessions: {
     type: "gauge",

@@ -1,10 +1,13 @@
 import { sumOf } from "../../../base/algorithms/sum-of.js";
+import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import type { Metrics } from "../../../base/ports.js";
 import { DROP_REASONS } from "../model/losses.js";
+import { mqttMetrics } from "../model/mqtt-metrics.js";
 import type { MqttRouting } from "./mqtt-routing.js";
 
 /** Registers the metrics of MQTT. Counters exist from the start, because Prometheus sees no increase in the first value of a series. */
-export function addMqttMetrics(metrics: Metrics, { mqtt }: MqttRouting): void {
+export function addMqttMetrics(brokerMetrics: Metrics, { mqtt }: MqttRouting): void {
+  const metrics = metricsOf(brokerMetrics, mqttMetrics);
   const { local } = mqtt.operator;
   const retained = (key: "count" | "bytes"): number => sumOf(mqtt.retained.localUsage(), (usage) => usage[key]);
   metrics.gauge("quire_mqtt_sessions", (each) => {

@@ -3,11 +3,13 @@
 import type { handleBidiStreamingCall, handleServerStreamingCall, handleUnaryCall } from "@grpc/grpc-js";
 import { QuireError } from "../../../base/errors.js";
 import { KIB, MIB } from "../../../base/limits.js";
+import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import { onAbort } from "../../../base/on-abort.js";
 import type { Counter, Metrics } from "../../../base/ports.js";
 import { GrpcListener, type GrpcListenerParts } from "../../../server/listener/grpc/grpc-listener.js";
 import type { ServerStream } from "../../../server/listener/grpc/server-stream.js";
 import type { Listener } from "../../../server/listener/listener.js";
+import { rocketmqMetrics } from "../model/rocketmq-metrics.js";
 import { clientIdIn, languageIn, sentAtIn, withNamespace } from "./call-headers.js";
 import { createConsumers } from "./consume/consumers.js";
 import { LOGIN_MESSAGES, secretOf } from "./credentials.js";
@@ -80,7 +82,8 @@ function counterOf(metrics: Metrics, method: string): Method["count"] {
   const counters = new Map<number, Counter>();
   return (answer) => {
     const code = answer?.status?.code ?? Code.OK;
-    if (!counters.has(code)) counters.set(code, metrics.counter("quire_rocketmq_requests_total", { method, code: CODE_NAMES.get(code) ?? "" }));
+    if (!counters.has(code))
+      counters.set(code, metricsOf(metrics, rocketmqMetrics).counter("quire_rocketmq_requests_total", { method, code: CODE_NAMES.get(code) ?? "" }));
     counters.get(code)?.add();
   };
 }

@@ -1,5 +1,27 @@
-/** The part of the table in `metrics.ts` for RocketMQ. */
+/** The metrics of RocketMQ and of half messages. */
 export const rocketmqMetrics = {
+  quire_half_messages: {
+    type: "gauge",
+    labels: ["topic", "state"],
+    help: "Half messages in the partitions that this broker leads, by state: undecided or dead.",
+  },
+  quire_half_message_bytes: {
+    type: "gauge",
+    unit: "bytes",
+    labels: ["topic"],
+    help: "Size of the half messages in the partitions that this broker leads.",
+  },
+  quire_half_message_oldest_seconds: {
+    type: "gauge",
+    unit: "seconds",
+    labels: ["topic"],
+    help: "Age of the oldest undecided half message in the partitions that this broker leads. Use the maximum, not the sum.",
+  },
+  quire_half_message_events_total: {
+    type: "counter",
+    labels: ["event"],
+    help: "Changes of half messages that this broker has made as their leader, by event: stored, checked, dead, committed or discarded.",
+  },
   quire_rocketmq_filter_conflicts_total: {
     type: "counter",
     labels: [],

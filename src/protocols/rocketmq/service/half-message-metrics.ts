@@ -1,9 +1,12 @@
+import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import type { Metrics } from "../../../base/ports.js";
+import { rocketmqMetrics } from "../model/rocketmq-metrics.js";
 import type { LocalHalfMessages } from "../state/local-half-messages.js";
 import { countsByTopic } from "./half-message-counts.js";
 
 /** A topic without half messages has no series. */
-export function addHalfMessageMetrics(metrics: Metrics, halfMessages: Pick<LocalHalfMessages, "report">): void {
+export function addHalfMessageMetrics(brokerMetrics: Metrics, halfMessages: Pick<LocalHalfMessages, "report">): void {
+  const metrics = metricsOf(brokerMetrics, rocketmqMetrics);
   const counts = () => countsByTopic(halfMessages.report());
   metrics.gauge("quire_half_messages", (each) => {
     for (const count of counts()) for (const state of ["undecided", "dead"] as const) each(count[state], { topic: count.topic, state });

@@ -1,6 +1,7 @@
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../base/errors.js";
 import type { Term } from "../../../base/ids.js";
+import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import type { ClusterTime, Logger, Metrics } from "../../../base/ports.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import { plainHeader } from "../../../base/records/record-batch.js";
@@ -11,6 +12,7 @@ import type { TrafficCounters } from "../../../core/broker/partition/partition-t
 import { encodeSteps } from "../../../core/broker/transactions/steps-codec.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
 import type { Proposal, Replica } from "../../../core/replica/replica-ports.js";
+import { rocketmqMetrics } from "../model/rocketmq-metrics.js";
 import { type AskProducers, belongsTo, type HalfDecision, type HalfMessage, type HalfOutcome, halfLimits } from "./half-messages-port.js";
 import { bytesOf, HalfState, type HalfStep } from "./half-state.js";
 
@@ -197,7 +199,7 @@ export class HalfLeader {
   }
 
   #count(event: "stored" | "checked" | "dead" | HalfOutcome, count = 1): void {
-    this.#services.metrics.counter("quire_half_message_events_total", { event }).add(count);
+    metricsOf(this.#services.metrics, rocketmqMetrics).counter("quire_half_message_events_total", { event }).add(count);
   }
 
   async #write(step: HalfStep): Promise<void> {

@@ -1,6 +1,6 @@
 import { describeFilter, isSameFilter } from "../../../base/filters/filter.js";
+import { formatDuration } from "../../../base/text/exact-units.js";
 import type { QueueOptions, QueueSummary } from "../../../client/index.js";
-import { formatDuration } from "../../../server/config/units.js";
 
 /** Returns a sentence for each way in which the change discards jobs that the group keeps now. */
 export function queueLosses(before: QueueSummary, { onExpiry, abandonAfterMs = 0, filter, keepFinished }: QueueOptions): string[] {

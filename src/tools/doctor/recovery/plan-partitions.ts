@@ -5,7 +5,7 @@ import type { StoredPartition } from "../../../core/cluster/metadata/partitions.
 import type { StoredTopic } from "../../../core/cluster/metadata/topics.js";
 import { membersOf } from "../../../core/consensus/configuration.js";
 import type { Member } from "../../../core/consensus/types.js";
-import { settings } from "../../../server/config/settings.js";
+import { coreSettings } from "../../../server/config/settings.js";
 import { judgeCopies, type Source, type Verdict } from "./judge-copies.js";
 import type { PlacedCopy } from "./survey.js";
 
@@ -89,11 +89,11 @@ export function adopt(
   const kept = {
     retentionMs: 0,
     retentionBytes: 0,
-    segmentBytes: settings["topics.segmentBytes"].default,
-    segmentAgeMs: settings["topics.segmentAgeMs"].default,
+    segmentBytes: coreSettings["topics.segmentBytes"].default,
+    segmentAgeMs: coreSettings["topics.segmentAgeMs"].default,
     flush: "batch",
-    flushIntervalMs: settings["topics.flushIntervalMs"].default,
-    batchBytesMax: settings["produce.batchBytesMax"].default,
+    flushIntervalMs: coreSettings["topics.flushIntervalMs"].default,
+    batchBytesMax: coreSettings["produce.batchBytesMax"].default,
   } as const;
   const spec = { name, partitions: 1, replicas: 1, writeQuorum: 1, readQuorum: 1, settings: kept };
   return {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { devListeners } from "../../../../src/cli/local/dev-listeners.js";
-import { chosenListeners } from "../../../../src/cli/options/listener-options.js";
+import { devListeners, servedListeners } from "../../../../src/cli/local/dev-listeners.js";
+import { resolve } from "../../../../src/node/settings.js";
+import { amqpConfig } from "../../../../src/protocols/amqp/model/amqp-settings.js";
 import { exposureOf } from "../../../../src/server/config/exposure.js";
 import { machineBrokers } from "../../../../src/server/config/machine-brokers.js";
-import { resolve } from "../../../../src/server/config/resolve.js";
 import type { Config } from "../../../../src/server/config/settings.js";
 
 const configOf = (content: object): Config => resolve({ file: { name: "quire.yaml", content } }).config;
@@ -18,16 +18,16 @@ test("the port of the management API must be a port of its own, and counts as op
 test("the further brokers of a machine serve the management API on the following ports", () => {
   const brokers = machineBrokers(configOf({ processes: 2, amqp: { listen: "127.0.0.1:5672", managementListen: "127.0.0.1:15672" } }));
   assert.deepEqual(
-    brokers.map(({ amqp }) => `${amqp.listen} ${amqp.managementListen}`),
+    brokers.map(amqpConfig).map((amqp) => `${amqp.listen} ${amqp.managementListen}`),
     ["127.0.0.1:5672 127.0.0.1:15672", "127.0.0.1:5673 127.0.0.1:15673"],
   );
 });
 
 test("quire dev serves the management API with AMQP, and only then", () => {
   const environment = { QUIRE_AMQP_MANAGEMENT_LISTEN: "0.0.0.0:1" };
-  const dev = (args: Record<string, unknown>, portBase?: number) => devListeners(chosenListeners(args), environment, portBase);
+  const dev = (args: Record<string, unknown>) => devListeners(servedListeners(args), environment, args);
   assert.deepEqual(dev({}), { listenerPortBases: {}, flags: ["--amqp-management-listen=off"] });
   assert.deepEqual(dev({ amqp: true }), { listenerPortBases: { amqp: 5672, "amqp-management": 15_672 }, flags: [] });
   assert.deepEqual(dev({ "amqp-port-base": 2000 }).listenerPortBases, { amqp: 2000, "amqp-management": "free" });
-  assert.deepEqual(dev({ amqp: true }, 3000).listenerPortBases, { amqp: 5672, "amqp-management": 3000 });
+  assert.deepEqual(dev({ "amqp-management-port-base": 3000 }).listenerPortBases, { amqp: 5672, "amqp-management": 3000 });
 });

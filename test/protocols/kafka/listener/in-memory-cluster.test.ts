@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { kafkaConfig } from "../../../../src/protocols/kafka/model/kafka-settings.js";
 import { brokerConfigs } from "../../../../src/testing/broker-configs.js";
 import { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
 import { KafkaWorkload } from "../../../support/kafka-workload.js";
@@ -11,7 +12,10 @@ test("a Kafka client of the in-memory cluster continues after the leader of its 
   await cluster.start();
   const topic = (await cluster.connect()).topic("orders");
   await topic.create({ partitions: 1, replicas: 3 });
-  const workload = new KafkaWorkload({ ...cluster.startClient(), brokers: configs.map(({ kafka }) => kafka.listen) }, { topic: "orders", partition: 0 });
+  const workload = new KafkaWorkload(
+    { ...cluster.startClient(), brokers: configs.map((config) => kafkaConfig(config).listen) },
+    { topic: "orders", partition: 0 },
+  );
   await workload.produce();
   await workload.consume();
   cluster.restart((await topic.describe()).partitionStates[0]?.leader ?? assert.fail());

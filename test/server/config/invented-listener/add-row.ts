@@ -1,12 +1,14 @@
 /** Adds a row to the table of listeners. It must run before any module that reads the table, so it needs a process of its own. */
 import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
-import { type ListenerRow, listeners } from "../../../../src/server/config/listeners.js";
+import type { ProtocolSettings } from "../../../../src/base/settings/protocol-settings.js";
+import { protocolSettings } from "../../../../src/installed/settings.js";
 
-(listeners as readonly ListenerRow[] as ListenerRow[]).push({
+(protocolSettings as ProtocolSettings[]).push({
   name: "pigeon",
   title: "Pigeon",
   usualPort: 7070,
   featureLevel: NEWEST_FEATURE_LEVEL,
   clientsFindLeaders: false,
   connectWith: ([first]) => `pigeon://${first}`,
+  settings: {},
 });

@@ -15,10 +15,10 @@ import { devListeners } from "../../../../src/cli/local/dev-listeners.js";
 import { chosenListeners } from "../../../../src/cli/options/listener-options.js";
 import { listenerAdvice, servedProtocols } from "../../../../src/cli/status/listener-status.js";
 import { advertisedBy, resolveAddresses } from "../../../../src/node/addresses.js";
+import { resolve, settingNames } from "../../../../src/node/settings.js";
 import { exposureOf } from "../../../../src/server/config/exposure.js";
 import { machineBrokers } from "../../../../src/server/config/machine-brokers.js";
-import { resolve } from "../../../../src/server/config/resolve.js";
-import { type Config, settingNames } from "../../../../src/server/config/settings.js";
+import type { Config } from "../../../../src/server/config/settings.js";
 import { brokerConfigs } from "../../../../src/testing/broker-configs.js";
 import { checkOwnAddresses } from "../../../../src/tools/doctor/check-network.js";
 

@@ -2,8 +2,10 @@
 
 import { unreachable } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
+import { metricsOf } from "../../../../base/metrics/metrics-of.js";
 import type { Counter } from "../../../../base/ports.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
+import { amqpMetrics } from "../../model/amqp-metrics.js";
 import { preconditionFailed } from "../../model/amqp-refusals.js";
 import type { AmqpMessage } from "../../model/message.js";
 import { MessageRouter, type RoutedMessage, usageOf } from "../../service/publish.js";
@@ -171,7 +173,7 @@ export class Publishing implements PublishingPart {
   }
 
   #count(outcome: Outcome): void {
-    const counter = this.#counters[outcome] ?? this.#port.metrics.counter("quire_amqp_published_total", { outcome });
+    const counter = this.#counters[outcome] ?? metricsOf(this.#port.metrics, amqpMetrics).counter("quire_amqp_published_total", { outcome });
     this.#counters[outcome] = counter;
     counter.add();
   }

@@ -1,7 +1,9 @@
 import { assert } from "../../../../base/assert.js";
+import { metricsOf } from "../../../../base/metrics/metrics-of.js";
 import type { Counter, Metrics } from "../../../../base/ports.js";
 import type { ClusterView } from "../../../../core/cluster/view.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
+import { kafkaMetrics } from "../../model/kafka-metrics.js";
 import type { ApiFacts } from "../../protocol/api-codec.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import { ApiVersions } from "../../protocol/generated/api-versions.js";
@@ -45,7 +47,7 @@ export class ApiTable {
     }
     let requests = this.#requests.get(apiKey);
     if (requests === undefined) {
-      requests = this.#metrics.counter("quire_kafka_requests_total", { api: name });
+      requests = metricsOf(this.#metrics, kafkaMetrics).counter("quire_kafka_requests_total", { api: name });
       this.#requests.set(apiKey, requests);
     }
     requests.add();

@@ -1,10 +1,12 @@
 import { setMaxListeners } from "node:events";
 import { splitAddress } from "../../../../base/address.js";
 import type { NodeId } from "../../../../base/ids.js";
+import { metricsOf } from "../../../../base/metrics/metrics-of.js";
 import { ConnectionRefusal } from "../../../../server/listener/connection-refusal.js";
 import type { Listener, ListenerParts, SocketListener } from "../../../../server/listener/listener.js";
 import { stopping } from "../../../../server/listener/socket-server.js";
 import { ProducerIds } from "../../../../server/routing/producer-ids.js";
+import { kafkaMetrics } from "../../model/kafka-metrics.js";
 import { MalformedMessageError } from "../../protocol/malformed-message-error.js";
 import type { KafkaAddress, KafkaEdge } from "./api.js";
 import { ApiTable } from "./api-table.js";
@@ -41,10 +43,10 @@ export class KafkaListener implements Listener {
       messages: LOGIN_MESSAGES,
       accept: ({ socket, session, failed, ended }) =>
         new Connection({ socket, budget, handler: new Session(table, session, stopped), failed: (error) => failed(refusalOf(error)), ended }),
-      closed: (reason) => metrics.counter("quire_kafka_connections_closed_total", { reason }).add(),
+      closed: (reason) => metricsOf(metrics, kafkaMetrics).counter("quire_kafka_connections_closed_total", { reason }).add(),
     });
-    metrics.gauge("quire_kafka_connections", (report) => report(this.#listener.connections, {}));
-    metrics.gauge("quire_kafka_request_bytes", (report) => report(budget.bytes, {}));
+    metricsOf(metrics, kafkaMetrics).gauge("quire_kafka_connections", (report) => report(this.#listener.connections, {}));
+    metricsOf(metrics, kafkaMetrics).gauge("quire_kafka_request_bytes", (report) => report(budget.bytes, {}));
   }
 
   start(): Promise<void> {

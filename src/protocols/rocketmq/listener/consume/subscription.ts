@@ -1,11 +1,14 @@
 /** Turns the subscription that each receive names into a queue group with that filter. */
+
 import type { Permission } from "../../../../base/access/access.js";
 import { ownCall } from "../../../../base/call-context.js";
 import { describeFilter, type Filter } from "../../../../base/filters/filter.js";
+import { metricsOf } from "../../../../base/metrics/metrics-of.js";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import { audited } from "../../../../server/routing/audited.js";
 import { askAll, liveAmong } from "../../../../server/routing/queues/live-pollers.js";
 import { configureQueue } from "../../../../server/routing/queues/queue-groups.js";
+import { rocketmqMetrics } from "../../model/rocketmq-metrics.js";
 import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
 import type { RocketmqCall, RocketmqEdge } from "../edge.js";
 import type { Resource } from "../messages.js";
@@ -67,7 +70,7 @@ async function changeFilter(edge: RocketmqEdge, group: QueueGroupInfo, where: st
 }
 
 function disagreement({ metrics }: RocketmqEdge, { topic, name, settings }: QueueGroupInfo, other: string): Refusal {
-  metrics.counter("quire_rocketmq_filter_conflicts_total", {}).add();
+  metricsOf(metrics, rocketmqMetrics).counter("quire_rocketmq_filter_conflicts_total", {}).add();
   return new Refusal(
     Code.ILLEGAL_FILTER_EXPRESSION,
     `${other} of group ${name} receives ${topic} with another filter (${describeFilter(settings.filter)}); this filter applies when all such consumers have stopped, or at once in a group of its own`,

@@ -1,11 +1,12 @@
 /** The kinds of settings. Each kind parses values from text, JSON and YAML, checks their bounds and formats them. */
 
-import { isStoredName } from "../../base/access/access-names.js";
-import { addressProblem } from "../../base/address.js";
-import { limits } from "../../base/limits.js";
-import { shown } from "../../base/shown.js";
-import { describeBounds, isWithin, type NumberBounds } from "../../base/topics/number-bounds.js";
-import { durationAmbiguity, formatBytes, formatDuration, lenient, numberAmbiguity } from "./units.js";
+import { isStoredName } from "../access/access-names.js";
+import { addressProblem } from "../address.js";
+import { limits } from "../limits.js";
+import { shown } from "../shown.js";
+import { formatBytes, formatDuration } from "../text/exact-units.js";
+import { durationAmbiguity, lenient, numberAmbiguity } from "../text/parse-units.js";
+import { describeBounds, isWithin, type NumberBounds } from "../topics/number-bounds.js";
 
 /** Describes a setting and parses its values. `T` is the type of a parsed value. */
 export interface Setting<T> {
