@@ -40,12 +40,13 @@ export async function runTests({ parts, withSlow, folder = DIST, timeoutMsPerFil
   delete process.env["NODE_EXTRA_CA_CERTS"];
 
   const startMs = performance.now();
-  const report = new TestReport({ namesEachTest: parts.length > 0 });
+  const report = new TestReport(parts.length > 0 ? "tests" : withSlow ? "files" : "failures");
   const programs = groupsOf(files).map((group) => writeProgram(scratch, { files: compiledFiles(folder, group), timeoutMsPerFile }));
   // The longer limit also ends a process that is stuck in a loop.
   for await (const event of run({ files: programs, concurrency: PROCESSES, timeout: 1.5 * timeoutMsPerFile })) report.add(event);
-  if (!withSlow) console.log("\ntest/system and *.slow.test.ts were left out; `npm test -- --all` includes them, as CI does.");
-  return report.end(performance.now() - startMs);
+  const hasPassed = report.end(performance.now() - startMs);
+  if (!withSlow) console.log("test/system and *.slow.test.ts were left out; `npm test -- --all` includes them, as CI does.");
+  return hasPassed;
 }
 
 /** Returns the paths of the source files, as a user types them. */

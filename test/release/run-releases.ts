@@ -17,7 +17,7 @@ const TSC = resolve("node_modules/.bin/tsc");
 /** Only ends a file that hangs. */
 const FILE_MS_MAX = 600_000;
 
-/** Returns whether tests have run, and none has failed. A line that begins with `skipped:` tells `.ci/run` that this machine could not run a part. */
+/** Returns whether tests have run, and none has failed. */
 export async function runReleases(project: string, parts: readonly string[]): Promise<boolean> {
   const counts: Counts = { passed: 0, changed: 0, leftOut: 0, skipped: 0, failed: 0 };
   isolateEnvironment(project);

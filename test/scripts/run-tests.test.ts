@@ -42,6 +42,16 @@ test("files share a process, but each has its own hooks, and skipped tests are n
   assert.match(stdout, / passed, 0 failed, 1 skipped\n$/);
 });
 
+test("the quick run names only the files with a failed or skipped test", () => {
+  const files = { a: `test("t", () => {});`, b: `test("t", (t) => t.diagnostic("a figure"));`, c: `test("t", { skip: "needs a tool" }, () => {});` };
+  const { status, stdout } = run({ ...files, d: `test("t", () => { throw new Error("wrong"); });` }, { withSlow: false });
+  assert.equal(status, 1, stdout);
+  assert.match(stdout, /^\.\.\n✔ test\/x\/c.test.ts .*\n {2}- t \(skipped: needs a tool\)\n✖ test\/x\/d.test.ts .*\n {2}✖ t\n +wrong\n/);
+  assert.doesNotMatch(stdout, /x\/[ab].test.ts/);
+  assert.match(stdout, /The tests printed:\n +ℹ a figure\n/);
+  assert.doesNotMatch(run(files, { withSlow: false }).stdout, /a figure/);
+});
+
 test("no async hook follows the promises of a test", () => {
   const { stdout } = run({
     a: `import { executionAsyncResource } from "node:async_hooks";
