@@ -6,6 +6,7 @@ import type { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import type { ProducerUses } from "../core/cluster/producer-uses.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
+import { installedQueuePolicies } from "../installed/queue-policies.js";
 import { kafkaConfig } from "../protocols/kafka/model/kafka-settings.js";
 import { mqttConfig } from "../protocols/mqtt/model/mqtt-settings.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -39,6 +40,7 @@ export function createDataPlane({ config, disk, ports, metrics, logger }: Broker
     producerEpoch: (producerId) => parts.producerUses.note(producerId)?.epoch,
     groups: view,
     queues: () => metadata.state.sections.queues,
+    queuePolicies: installedQueuePolicies,
     queueCluster,
     askLeaders,
     isDeleted: (id) => metadata.state.isDeleted(id),

@@ -1,5 +1,6 @@
 import { silentLogger } from "../../src/base/ports.js";
 import { systemRandom } from "../../src/base/system-ports.js";
+import type { LocalQueuesOptions } from "../../src/core/broker/queues/local-queues.js";
 import type { QueueOptions } from "../../src/core/broker/queues/queue-services.js";
 import type { TransactionOptions } from "../../src/core/broker/transactions/transaction-services.js";
 import { Queues } from "../../src/core/cluster/metadata/queues.js";
@@ -14,10 +15,11 @@ const unused = (): never => {
 };
 
 /** The options of a data plane in a cluster without queue groups and transactions. */
-export const noQueues: Omit<QueueOptions, "view" | "clock" | "time" | "metrics"> & TransactionOptions = {
+export const noQueues: Omit<QueueOptions, "view" | "clock" | "time" | "metrics"> & Pick<LocalQueuesOptions, "queuePolicies"> & TransactionOptions = {
   isDeleted: () => false,
   askLeaders: () => [],
   queues: () => none,
+  queuePolicies: {},
   queueCluster: unused,
   records: recordCodec,
   random: systemRandom,

@@ -61,6 +61,7 @@ import type { ProduceAdmission } from "./write/produce-admission.js";
 import { produceInTransaction } from "./write/produce-in-transaction.js";
 
 export interface DataPlaneOptions extends ModuleServices, QueueOptions, TransactionOptions {
+  readonly queuePolicies: LocalQueuesOptions["queuePolicies"];
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
   /** Returns whether this broker's disk has room for this many more bytes, and reserves them if so. Called for every new batch, so it must be cheap. */
   readonly hasRoom: (bytes: number) => boolean;

@@ -5,12 +5,12 @@ const mutant = mutantsOf("amqp");
 export const amqpMutants: readonly Mutant[] = [
   mutant("a message is confirmed when its first queue has it", ["protocols/amqp/listener/channel/publish-batcher.js", "open: routed.queues.length", "open: 1"]),
   mutant("a new leader does not flag the messages that its predecessor may have sent", [
-    "core/broker/queues/consumers/send-horizon.js",
+    "protocols/amqp/state/consumers/send-horizon.js",
     "Number(offset < (this.#doubtfulBefore[priority] ?? 0))",
     "0",
   ]),
   mutant("a dead letter is finished although its target has not confirmed it", [
-    "core/broker/queues/message-limits/exchange-letters.js",
+    "protocols/amqp/state/message-limits/exchange-letters.js",
     "refusals.get(position)",
     "undefined",
   ]),

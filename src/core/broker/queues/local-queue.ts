@@ -5,36 +5,39 @@ import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { Dispatcher, DispatcherOwner } from "./dispatch/dispatcher.js";
 import { LeaseDraft } from "./dispatch/lease-draft.js";
 import { type Renewal, Renewals } from "./dispatch/lease-watch.js";
+import type { RetryPolicy } from "./dispatch/retry-rules.js";
 import { LimitBorrower } from "./limit-borrower.js";
+import type { DistributedGroup, Distribution, QueuePolicy } from "./queue-policy.js";
 import type { QueueServices } from "./queue-services.js";
 import type { JobWatcher, Taker } from "./queues-port.js";
 import { TenantBorrower } from "./tenants/tenant-borrower.js";
-import { AMQP_SERVINGS_MAX, WorkerShare } from "./worker-share.js";
+import { WorkerShare } from "./worker-share.js";
 
 /** The number of jobs after which a round of deliveries lets other work run. */
 const JOBS_PER_ROUND = 10_000;
-/** The minimum cost of a lease in a round of an AMQP queue. */
-const JOBS_PER_TURN = 20;
 
 const hasJobs = ({ available, partition }: Dispatcher, among: Taker["partitions"]): boolean => available > 0 && (among?.has(partition.partition) ?? true);
 
 /** One queue group on this broker: matches the jobs of the partitions that the broker leads with the workers that are connected to it. */
-export class LocalQueue implements DispatcherOwner {
+export class LocalQueue implements DispatcherOwner, DistributedGroup {
   info: QueueGroupInfo;
   visits = 0;
   readonly renewals = new Renewals();
   readonly watchers = new Set<JobWatcher>();
   /** By partition. */
   readonly dispatchers = new Map<number, Dispatcher>();
+  /** The partitions that may have jobs, in the order of their turns. */
+  readonly ready = new Set<Dispatcher>();
   readonly #services: QueueServices;
   readonly #borrower: LimitBorrower;
   #tenantBorrower: TenantBorrower | undefined;
   readonly #share = new PriorityShare();
-  readonly #workerShare: WorkerShare;
+  readonly #workerShare = new WorkerShare();
+  #policy: QueuePolicy;
+  #distribution: Distribution | undefined;
   readonly #takers = new Map<string, { readonly taker: Taker; readonly renewal: Renewal }>();
-  /** The workers that may have room, and the partitions that may have jobs, in the order of their turns. */
-  readonly #hungry = new Set<Taker>();
-  readonly #ready = new Set<Dispatcher>();
+  /** The workers that may have room, in the order of their turns. */
+  readonly #takersWithRoom = new Set<Taker>();
   readonly #woken = new Set<Dispatcher>();
   readonly #waiters = new Set<() => void>();
   /** The highest waiting priority after the last round, and the workers whose room has changed since. The other workers need no update while that priority is unchanged. */
@@ -42,11 +45,20 @@ export class LocalQueue implements DispatcherOwner {
   readonly #changed = new Set<Taker>();
   #isScheduled = false;
 
-  constructor(info: QueueGroupInfo, services: QueueServices) {
+  constructor(info: QueueGroupInfo, policy: QueuePolicy, services: QueueServices) {
     this.info = info;
     this.#services = services;
-    this.#workerShare = new WorkerShare(info.amqp && AMQP_SERVINGS_MAX);
+    this.#policy = policy;
+    this.#distribution = policy.distribute?.(this);
     this.#borrower = new LimitBorrower(this, services);
+  }
+
+  get retries(): RetryPolicy {
+    return this.#policy.retries;
+  }
+
+  get partitionCount(): number {
+    return this.#services.view.topic(this.info.topic)?.partitions ?? 0;
   }
 
   get takers(): readonly Taker[] {
@@ -68,9 +80,11 @@ export class LocalQueue implements DispatcherOwner {
     return this.#prioritiesIn(undefined);
   }
 
-  update(info: QueueGroupInfo): void {
+  update(info: QueueGroupInfo, policy: QueuePolicy): void {
     if (info === this.info) return;
     this.info = info;
+    if (policy !== this.#policy) this.#distribution = policy.distribute?.(this);
+    this.#policy = policy;
     for (const dispatcher of this.dispatchers.values()) dispatcher.wake();
   }
 
@@ -93,17 +107,16 @@ export class LocalQueue implements DispatcherOwner {
   detach(taker: Taker, hasLeft: boolean): void {
     if (this.takerOf(taker.workerId) !== taker) return;
     this.#takers.delete(taker.workerId);
-    this.#hungry.delete(taker);
+    this.#takersWithRoom.delete(taker);
     this.#changed.delete(taker);
     for (const { consumers } of this.dispatchers.values()) consumers?.detached(taker);
     this.renewals.release(taker.workerId);
     if (hasLeft) for (const { leases } of this.dispatchers.values()) leases.release(taker.workerId);
   }
 
-  /** In an AMQP queue, a renewal also ends the lingering of earlier results: it is how a consumer says that its client waits for them. */
   renew(workerId: string): void {
     this.renewals.renew(workerId, this.#services.clock.monotonicMs());
-    if (this.info.amqp !== undefined) for (const { partition } of this.dispatchers.values()) partition.writer.hurry();
+    this.#distribution?.renewed();
     const taker = this.takerOf(workerId);
     if (taker !== undefined) this.offer(taker);
   }
@@ -112,9 +125,15 @@ export class LocalQueue implements DispatcherOwner {
   offer(taker: Taker): void {
     if (this.takerOf(taker.workerId) !== taker) return;
     this.#changed.add(taker);
-    if (this.info.amqp === undefined) this.#hungry.add(taker);
-    else for (const { consumers } of this.dispatchers.values()) consumers?.turns.offer(taker);
+    if (this.#distribution === undefined) this.#takersWithRoom.add(taker);
+    else for (const { consumers } of this.dispatchers.values()) consumers?.offer(taker);
     this.#schedule();
+  }
+
+  /** A worker that has stopped renewing would only lose the jobs. */
+  isReady(taker: Taker, nowMs: number): boolean {
+    const attached = this.#takers.get(taker.workerId);
+    return attached?.taker === taker && taker.room > 0 && nowMs < attached.renewal.renewedMs + taker.leaseMs;
   }
 
   /** Hands a worker what is available now. */
@@ -136,14 +155,14 @@ export class LocalQueue implements DispatcherOwner {
     this.dispatchers.set(dispatcher.partition.partition, dispatcher);
     for (const taker of this.takers) {
       dispatcher.leases.remind(taker);
-      dispatcher.consumers?.turns.offer(taker);
+      dispatcher.consumers?.offer(taker);
     }
     this.wake(dispatcher);
   }
 
   removed(dispatcher: Dispatcher): void {
     this.dispatchers.delete(dispatcher.partition.partition);
-    this.#ready.delete(dispatcher);
+    this.ready.delete(dispatcher);
     this.#woken.delete(dispatcher);
   }
 
@@ -173,10 +192,11 @@ export class LocalQueue implements DispatcherOwner {
     this.#woken.clear();
     for (const dispatcher of woken) {
       dispatcher.advance();
-      if (dispatcher.backlog > 0) this.#ready.add(dispatcher);
+      if (dispatcher.backlog > 0) this.ready.add(dispatcher);
     }
-    if (this.info.amqp === undefined) this.#deliver();
-    const isCut = this.info.amqp !== undefined && !this.#deliverInTurns();
+    if (this.#distribution === undefined) this.#deliver();
+    const isCut = this.#distribution?.deliver(this.#services.clock.monotonicMs(), JOBS_PER_ROUND) === false;
+    if (isCut) this.#schedule();
     for (const dispatcher of woken) dispatcher.offered(isCut);
     const highest = highestOf(this.priorities);
     this.#tellWaiting(highest);
@@ -188,54 +208,12 @@ export class LocalQueue implements DispatcherOwner {
   }
 
   #tellWaiting(highest: number): void {
-    const { amqp, topic } = this.info;
     const changed = [...this.#changed];
     const isNews = highest !== this.#highest;
     this.#changed.clear();
     this.#highest = highest;
-    if (amqp === undefined) for (const taker of isNews ? this.takers : changed) taker.waiting(highest);
-    // With one partition, all credit of a consumer is here anyway. A consumer that is not active must not wait for jobs that it will not get.
-    else if (this.#services.view.topic(topic)?.partitions !== 1) {
-      const ready = [...this.#ready].filter(({ available }) => available > 0);
-      for (const taker of this.takers) taker.waiting(ready.some(({ consumers }) => consumers?.turns.mayTake(taker)) ? highest : -1);
-    }
-  }
-
-  /** Distributes the jobs of an AMQP queue among its consumers: one at a time, unless the queue is busy. Returns false if another round must follow. */
-  #deliverInTurns(): boolean {
-    const nowMs = this.#services.clock.monotonicMs();
-    const isReady = (taker: Taker): boolean => this.#isReady(taker, nowMs);
-    this.#workerShare.advance(nowMs);
-    let budget = JOBS_PER_ROUND;
-    for (const dispatcher of [...this.#ready]) {
-      const turns = dispatcher.consumers?.turns;
-      let share = 0;
-      while (turns !== undefined && dispatcher.available > 0) {
-        const taker = turns.next(isReady);
-        if (taker === undefined) break;
-        if (budget <= 0) {
-          this.#schedule();
-          return false;
-        }
-        const { size } = turns;
-        if (size === 1 || this.#workerShare.isBusy) share = Math.max(share, this.#workerShare.of(dispatcher.available, size));
-        const draft = new LeaseDraft();
-        const picked = dispatcher.pick(draft, Math.min(taker.room, size === 1 || this.#workerShare.isBusy ? share : 1));
-        budget -= picked === 0 ? JOBS_PER_ROUND / 10 : Math.max(picked, JOBS_PER_TURN);
-        if (picked === 0) continue;
-        dispatcher.grant(draft, taker);
-        turns.served(taker);
-        this.#workerShare.served();
-        if (this.#ready.delete(dispatcher)) this.#ready.add(dispatcher);
-      }
-    }
-    return true;
-  }
-
-  /** A worker that has stopped renewing would only lose the jobs. */
-  #isReady(taker: Taker, nowMs: number): boolean {
-    const attached = this.#takers.get(taker.workerId);
-    return attached?.taker === taker && taker.room > 0 && nowMs < attached.renewal.renewedMs + taker.leaseMs;
+    if (this.#distribution !== undefined) return this.#distribution.tellWaiting(highest);
+    for (const taker of isNews ? this.takers : changed) taker.waiting(highest);
   }
 
   /** Spreads the available jobs over the workers that have room. */
@@ -244,18 +222,18 @@ export class LocalQueue implements DispatcherOwner {
     this.#workerShare.advance(nowMs);
     let budget = JOBS_PER_ROUND;
     // A worker that is served goes to the end of the set, so this loop can reach it again.
-    for (const taker of this.#hungry) {
+    for (const taker of this.#takersWithRoom) {
       let available = 0;
-      for (const dispatcher of this.#ready) available += dispatcher.available;
+      for (const dispatcher of this.ready) available += dispatcher.available;
       if (available === 0) return;
       if (budget <= 0) return this.#schedule();
-      const share = this.#workerShare.of(available, this.#hungry.size);
-      this.#hungry.delete(taker);
-      if (!this.#isReady(taker, nowMs)) continue;
+      const share = this.#workerShare.of(available, this.#takersWithRoom.size);
+      this.#takersWithRoom.delete(taker);
+      if (!this.isReady(taker, nowMs)) continue;
       this.#changed.add(taker);
       budget -= this.#serve(taker, Math.min(taker.room, share)) || JOBS_PER_ROUND;
       this.#workerShare.served();
-      if (taker.room > 0) this.#hungry.add(taker);
+      if (taker.room > 0) this.#takersWithRoom.add(taker);
     }
   }
 
@@ -277,7 +255,7 @@ export class LocalQueue implements DispatcherOwner {
       const picked = dispatcher.pick(draft, Math.min(countMax - count, this.#share.run(priorities)));
       this.#share.served(priorities, priority, picked);
       // A partition whose next job must run alone keeps its turn.
-      if (!draft.isClosed && this.#ready.delete(dispatcher)) this.#ready.add(dispatcher);
+      if (!draft.isClosed && this.ready.delete(dispatcher)) this.ready.add(dispatcher);
       count += picked;
       bytes += draft.bytes;
       if (draft.isFull || (picked === 0 && dispatcher.available > 0 && dispatcher.priorities === before)) break;
@@ -288,14 +266,14 @@ export class LocalQueue implements DispatcherOwner {
 
   #prioritiesIn(partitions: Taker["partitions"]): PrioritySet {
     let priorities = 0;
-    for (const dispatcher of this.#ready) if (hasJobs(dispatcher, partitions)) priorities |= 1 << highestOf(dispatcher.priorities);
+    for (const dispatcher of this.ready) if (hasJobs(dispatcher, partitions)) priorities |= 1 << highestOf(dispatcher.priorities);
     return priorities;
   }
 
   /** Returns the next partition in turn whose highest priority is this one. */
   #nextWith(priority: number, partitions: Taker["partitions"]): Dispatcher | undefined {
-    for (const dispatcher of this.#ready) {
-      if (dispatcher.backlog === 0) this.#ready.delete(dispatcher);
+    for (const dispatcher of this.ready) {
+      if (dispatcher.backlog === 0) this.ready.delete(dispatcher);
       else if (hasJobs(dispatcher, partitions) && highestOf(dispatcher.priorities) === priority) return dispatcher;
     }
     return undefined;

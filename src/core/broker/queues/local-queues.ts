@@ -5,6 +5,7 @@ import { MIB } from "../../../base/limits.js";
 import { periodically } from "../../../base/periodically.js";
 import type { Timer } from "../../../base/ports.js";
 import { hasTenantLimits, isLimited } from "../../../base/queues/queue-settings.js";
+import { describeQueue, type ServedQueue } from "../../../base/queues/served-queue.js";
 import { tenantLimitsOf } from "../../../base/queues/tenant-limits.js";
 import { metadataNotRead, queuesNotEnabled } from "../../../base/refusals.js";
 import type { QueueGroupInfo, QueuesView } from "../../cluster/queue-info.js";
@@ -17,7 +18,6 @@ import type { Deadlines } from "../partition/deadlines.js";
 import { PartitionState } from "../partition/partition-state.js";
 import type { TrafficCounters } from "../partition/partition-traffic.js";
 import type { ServedPartitions } from "../partition/served-partitions.js";
-import { queueClosing } from "./consumers/queue-closer.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
 import { answerFlows } from "./flows/flow-requests.js";
 import type { FlowAnswer, FlowKind, FlowRequest } from "./flows/flows-port.js";
@@ -27,10 +27,10 @@ import type { JobIntake } from "./leader/job-intake.js";
 import { QueuePartition, type QueuePartitionOwner } from "./leader/queue-partition.js";
 import { LimitLender } from "./limit-lender.js";
 import { LocalQueue } from "./local-queue.js";
-import { checksBatches, type Reservation } from "./message-limits/length-admission.js";
+import { ordinaryPolicy, policyMissing, type QueuePolicies, type QueuePolicy } from "./queue-policy.js";
 import { type QueueOptions, type QueueServices, queueTime } from "./queue-services.js";
 import { queuesModule } from "./queues-module.js";
-import type { Demand, HeldSchedule, Loan } from "./queues-port.js";
+import type { Demand, HeldSchedule, Loan, Reservation } from "./queues-port.js";
 import { Pollers } from "./receipts/pollers.js";
 import { SharedTurns } from "./shared-turns.js";
 import { SlicedRounds } from "./sliced-rounds.js";
@@ -38,6 +38,7 @@ import { signatureOf, type TenantAnswer, type TenantReport } from "./tenants/per
 import { TenantLender } from "./tenants/tenant-lender.js";
 
 export interface LocalQueuesOptions extends QueueOptions {
+  readonly queuePolicies: QueuePolicies;
   readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
   readonly partitions: ServedPartitions;
   readonly chunks: QueueServices["chunks"];
@@ -108,7 +109,7 @@ export class LocalQueues implements QueuePartitionOwner {
     return this.#options.queues().groupsOf(topic).length > 0;
   }
 
-  /** @throws QuireError GROUP_NOT_FOUND, NOT_READY, SHUTTING_DOWN */
+  /** @throws QuireError GROUP_NOT_FOUND, NOT_READY, SHUTTING_DOWN, UNSUPPORTED */
   queue(id: number): LocalQueue {
     if (this.#closed !== undefined) throw this.#closed;
     const queues = this.#options.queues();
@@ -154,16 +155,17 @@ export class LocalQueues implements QueuePartitionOwner {
     return this.#partitionOf(partitions.serving(at).replica);
   }
 
-  /** Admits a new batch to the AMQP queue that owns its topic. @throws QuireError QUEUE_FULL, and as `dispatcher` */
+  /** Admits a new batch to the served queue that owns its topic. @throws QuireError QUEUE_FULL, and as `dispatcher` */
   reserve(request: ProduceRequest): Reservation | undefined {
     const info = this.#options.queues().groupsOf(request.topic).find(ownsTopic);
     if (info?.amqp === undefined) return undefined;
+    const policy = this.#requiredPolicy(info);
     // A new leader has the replicated state before it has a dispatcher.
     const isClosing =
-      this.#partitionOf(this.#options.partitions.serving(request).replica).state.groups.get(info.id)?.amqp?.closure !== undefined ||
-      this.#queues.get(info.id)?.dispatchers.get(request.partition)?.consumers?.closer.isClosing === true;
+      this.#partitionOf(this.#options.partitions.serving(request).replica).state.groups.get(info.id)?.served?.closure !== undefined ||
+      this.#queues.get(info.id)?.dispatchers.get(request.partition)?.consumers?.isClosing === true;
     if (isClosing) throw queueClosing(info.amqp);
-    return checksBatches(info) ? this.dispatcher(info.id, request.partition).limits?.admit(request) : undefined;
+    return policy.checksBatches?.(info) ? this.dispatcher(info.id, request.partition).limits?.admit(request) : undefined;
   }
 
   /** Lets the steps that wait in a partition share the sync of a batch that was just proposed. */
@@ -223,10 +225,16 @@ export class LocalQueues implements QueuePartitionOwner {
     return lender.lend(view.topic(topic)?.partitions ?? 0, reports);
   }
 
+  policyOf(isServed: boolean): QueuePolicy | undefined {
+    return isServed ? this.#options.queuePolicies.served : ordinaryPolicy;
+  }
+
+  /** @throws QuireError UNSUPPORTED */
   groupOf(info: QueueGroupInfo): LocalQueue {
-    const queue = this.#queues.get(info.id) ?? new LocalQueue(info, this.#services);
+    const policy = this.#requiredPolicy(info);
+    const queue = this.#queues.get(info.id) ?? new LocalQueue(info, policy, this.#services);
     this.#queues.set(info.id, queue);
-    queue.update(info);
+    queue.update(info, policy);
     return queue;
   }
 
@@ -250,6 +258,12 @@ export class LocalQueues implements QueuePartitionOwner {
     this.#unwatch();
     for (const partition of [...this.#led.values()]) partition.close();
     for (const queue of this.all) queue.close(error);
+  }
+
+  #requiredPolicy(info: QueueGroupInfo): QueuePolicy {
+    const policy = this.policyOf(info.amqp !== undefined);
+    if (policy === undefined) throw policyMissing(info);
+    return policy;
   }
 
   #viewChanged({ all, leaders }: ViewChange): void {
@@ -282,11 +296,12 @@ export class LocalQueues implements QueuePartitionOwner {
       // Partitions do not report while a group has no limits, so the accounts of its lender are out of date.
       if (!isLimited(queue.info.settings)) this.#lenders.byGroup.delete(id);
       if (info === undefined || !hasTenantLimits(info.settings)) this.#tenantLenders.delete(id);
-      if (info !== undefined) queue.update(info);
+      const policy = this.policyOf(info?.amqp !== undefined);
+      if (info !== undefined && policy !== undefined) queue.update(info, policy);
       else {
         this.#queues.delete(id);
         this.#lenders.byGroup.delete(id);
-        queue.close(deleted(queue.info.name));
+        queue.close(info === undefined ? deleted(queue.info.name) : policyMissing(info));
       }
     }
   }
@@ -311,5 +326,8 @@ export class LocalQueues implements QueuePartitionOwner {
 }
 
 const ownsTopic = ({ amqp }: QueueGroupInfo): boolean => amqp?.ownsTopic === true;
+
+const queueClosing = (queue: ServedQueue): QuireError =>
+  new QuireError("NOT_READY", `${describeQueue(queue)} may be about to be deleted; try again in a moment`, { retryAfterMs: 20 });
 
 const deleted = (name: string): QuireError => new QuireError("GROUP_NOT_FOUND", `the queue group ${name} was deleted, or its topic was`);

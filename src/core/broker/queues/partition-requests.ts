@@ -4,8 +4,8 @@ import { unreachable } from "../../../base/assert.js";
 import { QuireError } from "../../../base/errors.js";
 import { ATTACHED_JOBS_LEVEL } from "../../../base/feature-level.js";
 import { queueLimits } from "../../../base/limits.js";
-import { answerAmqp } from "./consumers/amqp-requests.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
+import { notReady } from "./dispatch/not-ready.js";
 import { currentJob } from "./ids/current-job.js";
 import { listJobs } from "./list-jobs.js";
 import type { PartitionAnswer, PartitionRequest, PartitionRequests } from "./queues-port.js";
@@ -53,7 +53,8 @@ export async function answerRequest(dispatcher: Dispatcher, request: PartitionRe
     case "purge":
     case "close":
     case "owed-letters":
-      return await answerAmqp(dispatcher, request);
+      if (dispatcher.consumers === undefined) throw notReady(dispatcher, "does not serve its AMQP queue yet");
+      return await dispatcher.consumers.answer(request);
     default:
       return unreachable(request);
   }

@@ -5,14 +5,13 @@ import type { EncodedResults, JobOutcome } from "../../../base/queues/job-result
 import type { PrioritySet } from "../../../base/queues/priority-share.js";
 import type { ScheduleHolder } from "../../../base/queues/schedule-rules.js";
 import type { ServedQueue } from "../../../base/queues/served-queue.js";
-import type { DeathReason } from "../../../protocols/amqp/model/death-reason.js";
 import type { QueueGroupInfo, ScheduleInfo } from "../../cluster/queue-info.js";
 import type { DecodedRecord } from "../formats/record-codec.js";
 import type { FlowAnswer, FlowKind, FlowRequest } from "./flows/flows-port.js";
-import type { Closure } from "./state/amqp-group-state.js";
 import type { Totals } from "./state/group-state.js";
 import type { Attempt } from "./state/lease-deadlines.js";
 import type { DeadReason } from "./state/queue-steps.js";
+import type { Closure } from "./state/served-group-state.js";
 import type { TenantAnswer, TenantReport } from "./tenants/permit-messages.js";
 
 export type { Attempt, DeadReason, Totals };
@@ -224,8 +223,8 @@ export interface QueueReport extends Readonly<Record<JobState, number>> {
   readonly workers: readonly { readonly id: string; readonly description: string; readonly running: number }[];
 }
 
-/** The requests for one partition of an AMQP queue. From feature level 9 on. */
-export interface AmqpRequests {
+/** The requests for one partition of a served queue, which `ConsumerRules` answers. From feature level 9 on. */
+export interface ConsumerRequests {
   /** Makes a worker a consumer. Returns false if that conflicts with an exclusive one. */
   join(request: { readonly worker: string; readonly priority: number; readonly isExclusive: boolean }): boolean;
   /** `isFinal`: the client has ended its consumer of an auto-delete queue, and no broker has. From feature level 10 on. */
@@ -242,7 +241,7 @@ export interface AmqpRequests {
 }
 
 /** The requests for one partition of a group, with their answers. */
-export interface PartitionRequests extends AmqpRequests, LookupRequests {
+export interface PartitionRequests extends ConsumerRequests, LookupRequests {
   /** With `filterVersion`, the request fails with NOT_READY until the partition has that version of the filter or a later one. */
   begin(request: { readonly filterVersion?: number }): null;
   /** Returns the first unfinished offset and the number of unfinished jobs. `isContiguous`: they are all records from there on. From feature level 9 on. */
@@ -298,28 +297,40 @@ export interface Loan {
   readonly starts: number;
 }
 
-/** A dead letter of an AMQP queue. */
+/** The room that an admitted batch reserves. */
+export interface Reservation {
+  /** Must be called when the batch is proposed, before the next batch is checked. */
+  proposed(): void;
+  /** Must be called with the outcome of the proposal; undefined if it has failed. */
+  settled(baseOffset: number | undefined): void;
+}
+
+/** A dead letter of a served queue. */
 export interface ExchangeLetter {
   readonly record: DecodedRecord;
-  readonly reason: DeathReason;
+  readonly reason: Extract<DeadReason, "rejected" | "expired" | "maxlen" | "delivery_limit">;
   /** Collects the targets that have confirmed the letter, which get no copy from a further attempt. */
   readonly reached: Set<object>;
 }
 
-export interface QueueCluster {
+/** What the policy of served queues needs from its protocol's service. */
+export interface ServedQueueCluster {
   /** Publishes dead letters to the exchange of their queue, in order. Returns the refusals of those that some target has not confirmed, by position. */
   routeDeadLetters(queue: ServedQueue, letters: readonly ExchangeLetter[]): Promise<ReadonlyMap<number, QuireError>>;
+  /** Waits for the dead letters in all partitions of a group's queue. Returns false if some do not leave. */
+  awaitDeadLetters(group: QueueGroupInfo): Promise<boolean>;
+  /** Deletes the queue of a group, because nobody uses it any more. */
+  expireQueue(group: QueueGroupInfo): Promise<void>;
+  /** Deletes the queue of a group that is closed. */
+  deleteClosedQueue(group: QueueGroupInfo, closure: Closure): Promise<void>;
+}
+
+export interface QueueCluster extends ServedQueueCluster {
   /** Appends records to the dead-letter topic of a group, and creates the topic if it is missing. */
   writeDeadLetters(group: QueueGroupInfo, partition: number, records: readonly Omit<DecodedRecord, "timestampDeltaMs">[]): Promise<void>;
   /** Returns PERMISSION_DENIED if no author of the schedule may write its topic. */
   scheduleRefusal(schedule: ScheduleInfo): QuireError | undefined;
   askFlows<Kind extends FlowKind>(request: FlowRequest<Kind> & { readonly kind: Kind }): Promise<FlowAnswer<Kind>>;
-  /** Waits for the dead letters in all partitions of a group's AMQP queue. Returns false if some do not leave. */
-  awaitDeadLetters(group: QueueGroupInfo): Promise<boolean>;
-  /** Deletes the AMQP queue of a group, because nobody uses it any more. */
-  expireQueue(group: QueueGroupInfo): Promise<void>;
-  /** Deletes the AMQP queue of a group that is closed. */
-  deleteClosedQueue(group: QueueGroupInfo, closure: Closure): Promise<void>;
   /** Asks the controller for shares of the group's limits. */
   borrow(group: number, demands: readonly Demand[]): Promise<readonly Loan[]>;
   /** Asks the controller for permits of the group's tenants. Returns one answer for each report. */

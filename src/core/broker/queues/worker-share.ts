@@ -1,8 +1,6 @@
 /** A group is busy if this broker has served its workers more than `SERVINGS_MAX` times in the present or the last `WINDOW_MS`. */
 const WINDOW_MS = 250;
 const SERVINGS_MAX = 50;
-/** AMQP users expect round robin for single messages, even at higher rates. */
-export const AMQP_SERVINGS_MAX = 500;
 const BUSY_SHARE_MIN = 10;
 
 /**

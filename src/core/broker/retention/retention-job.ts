@@ -135,7 +135,7 @@ function isHeadOverdue(replica: Replica, { retentionMs }: Retention, now: Moment
 function isEmptiedQueue(replica: Replica): boolean {
   const { log, logStartOffset } = replica;
   const state = log.bytes > EMPTY_LOG_BYTES_MAX && logStartOffset === log.endOffset ? findState(replica, QueueState) : undefined;
-  return state?.pieces.length === 0 && [...state.groups.values()].some(({ amqp }) => amqp !== undefined);
+  return state?.pieces.length === 0 && [...state.groups.values()].some(({ served }) => served !== undefined);
 }
 
 const hasRecordsInHead = ({ log, logStartOffset }: Replica): boolean => log.endOffset > Math.max(logStartOffset, log.segments().at(-1)?.endOffset ?? 0);

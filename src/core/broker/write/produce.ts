@@ -27,7 +27,7 @@ import type { RefusedBatches } from "../producers/refused-batches.js";
 import { type Admission, type PendingBatch, SequenceCheck } from "../producers/sequence-check.js";
 import type { IndexedBatch, JobIntake } from "../queues/leader/job-intake.js";
 import type { LocalQueues } from "../queues/local-queues.js";
-import type { Reservation } from "../queues/message-limits/length-admission.js";
+import type { Reservation } from "../queues/queues-port.js";
 import { checkNoFlows, checkTransactional } from "../transactions/check-transactional.js";
 import type { LocalTransactions } from "../transactions/local-transactions.js";
 import type { AdmittedTransaction } from "../transactions/transactions-port.js";

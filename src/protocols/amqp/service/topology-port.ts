@@ -1,7 +1,7 @@
 import type { Authors } from "../../../base/access/authors.js";
 import type { CallContext } from "../../../base/call-context.js";
 import type { QuireError } from "../../../base/errors.js";
-import type { Closure } from "../../../core/broker/queues/state/amqp-group-state.js";
+import type { Closure } from "../../../core/broker/queues/state/served-group-state.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
 import type { AmqpMessage } from "../model/message.js";
 import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeInfo, ExchangeSpec, PolicySpec, QueueType } from "../model/topology.js";

@@ -1,10 +1,12 @@
 import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
 import type { JobWatcher, Taker } from "../queues-port.js";
 import type { Renewals } from "./lease-watch.js";
+import type { RetryPolicy } from "./retry-rules.js";
 
 /** A queue group across the partitions that this broker leads, as the dispatcher of one partition sees it. */
 export interface DispatcherGroup {
   readonly info: QueueGroupInfo;
+  readonly retries: RetryPolicy;
   readonly renewals: Renewals;
   readonly watchers: ReadonlySet<JobWatcher>;
   readonly takers: readonly Taker[];

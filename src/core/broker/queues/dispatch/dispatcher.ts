@@ -1,9 +1,8 @@
 import { queueLimits } from "../../../../base/limits.js";
 import { type PrioritySet, PriorityShare, STRICT_PRIORITIES } from "../../../../base/queues/priority-share.js";
 import { readableOffset } from "../../readable-range.js";
-import { Consumers } from "../consumers/consumers.js";
 import type { LedQueuePartition } from "../leader/led-partition.js";
-import { MessageLimits } from "../message-limits/message-limits.js";
+import type { ConsumerRules, MessageRules, QueuePolicy } from "../queue-policy.js";
 import type { Taker } from "../queues-port.js";
 import { ResultKeeper } from "../results/result-keeper.js";
 import type { GroupObserver } from "../state/group-observer.js";
@@ -59,13 +58,14 @@ export class Dispatcher implements GroupObserver {
   readonly leases: GroupLeases;
   readonly counter: JobCounter;
   readonly filter: JobFilter;
-  /** Present if the group serves an AMQP queue. */
-  readonly consumers: Consumers | undefined;
-  readonly limits: MessageLimits | undefined;
+  /** Present if the group serves a queue. */
+  readonly consumers: ConsumerRules | undefined;
+  readonly limits: MessageRules | undefined;
   readonly tenants: LedTenants = new LedTenants(this);
   readonly allowance: Allowance = { running: 0, starts: 0, returnedStarts: 0 };
   /** Each partition has its own. With a common one, the turns of the lower priorities could always fall to the same partition. */
   readonly #share: typeof STRICT_PRIORITIES;
+  readonly #isFifo: boolean;
   readonly #loader: JobLoader;
   readonly #events: JobEvents;
   readonly #unfit: UnfitJobs;
@@ -81,7 +81,7 @@ export class Dispatcher implements GroupObserver {
   #hasFoundAll = false;
   #isClosed = false;
 
-  constructor(partition: LedQueuePartition, group: DispatcherOwner, state: GroupState) {
+  constructor(partition: LedQueuePartition, group: DispatcherOwner, state: GroupState, policy: QueuePolicy) {
     this.partition = partition;
     this.group = group;
     this.state = state;
@@ -98,16 +98,18 @@ export class Dispatcher implements GroupObserver {
       partition,
       group,
       state,
+      policy,
       events: this.#events,
       results: this.results,
       granted: (refused) => this.#granted(refused),
       wake: () => this.wake(),
     });
     this.counter = new JobCounter(partition, state, this.filter);
-    this.consumers = state.amqp && new Consumers(this, state.amqp);
-    this.limits = group.info.amqp && new MessageLimits(this, this.#loader, group.info.amqp);
+    this.consumers = state.served && policy.attach?.(this, state.served, this.#loader);
+    this.limits = this.consumers?.limits;
     this.#deadLetters = this.limits === undefined ? new DeadLetterWriter(partition, group, state, this.#loader.excerpts) : undefined;
-    this.#share = state.amqp === undefined ? new PriorityShare() : STRICT_PRIORITIES;
+    this.#share = policy.hasStrictPriorities ? STRICT_PRIORITIES : new PriorityShare();
+    this.#isFifo = policy.lanes === "fifo";
     this.#lookUntilMs = partition.services.clock.monotonicMs() + FIRST_LOOK_MS;
     partition.state.observers.set(group.info.id, this);
     group.added(this);
@@ -123,10 +125,10 @@ export class Dispatcher implements GroupObserver {
     return (this.state.isFull ? this.#queue?.lanes.triedPriorities : this.#queue?.lanes.priorities) ?? 0;
   }
 
-  /** Whether a limit of the partition keeps new jobs from beginning, or the dead letters of an AMQP queue from leaving. */
+  /** Whether a limit of the partition keeps new jobs from beginning, or the dead letters of a served queue from leaving. */
   get isFull(): boolean {
     if (this.tenants.gate?.isFull === true) return true;
-    return this.state.isFull || this.leases.running >= queueLimits.leasedPerPartition || this.limits?.letters.isBlocked === true;
+    return this.state.isFull || this.leases.running >= queueLimits.leasedPerPartition || this.limits?.isBlocked === true;
   }
 
   get unfit(): UnfitJobs {
@@ -146,7 +148,7 @@ export class Dispatcher implements GroupObserver {
     return this.#hasFoundAll && !this.#isWoken && this.backlog === 0 && !this.leases.isReturning;
   }
 
-  /** Whether `tick` has nothing to do until the partition changes. Only AMQP queues rest, because they come in thousands. */
+  /** Whether `tick` has nothing to do until the partition changes. Only served queues rest, because they come in thousands. */
   get mayRest(): boolean {
     if (this.consumers === undefined || this.state.tried.dying > 0 || this.group.info.settings.filter !== undefined) return false;
     const hasTimes = (this.#queue?.lanes.nextDueMs ?? 0) < Number.POSITIVE_INFINITY;
@@ -155,7 +157,7 @@ export class Dispatcher implements GroupObserver {
 
   /** The number of jobs that can be handed out now. */
   get available(): number {
-    if (this.consumers !== undefined && (this.consumers.isAwaiting || this.leases.isReturning || this.limits?.isReading || this.#mayOvertake)) return 0;
+    if (this.consumers?.isAwaiting || this.limits?.isReading || (this.#isFifo && (this.leases.isReturning || this.#mayOvertake))) return 0;
     if (this.#loader.isLoadingNext || this.partition.writer.isStalled || this.#unfit.isFull || this.leases.hasLateResults) return 0;
     const { concurrencyMax, rateMax } = this.group.info.settings;
     const runningMax = concurrencyMax > 0 ? this.allowance.running : queueLimits.leasedPerPartition;
@@ -163,7 +165,7 @@ export class Dispatcher implements GroupObserver {
     return this.priorities === 0 ? 0 : Math.max(0, jobs);
   }
 
-  /** Whether the next job of an AMQP queue would overtake a record that is not read yet. The marked jobs, which have all priorities above 0, are found first. */
+  /** Whether the next job of FIFO lanes would overtake a record that is not read yet. The marked jobs, which have all priorities above 0, are found first. */
   get #mayOvertake(): boolean {
     if (this.#queue === undefined || this.priorities !== 1 || this.state.isFull) return false;
     return this.#queue.lanes.firstOffset(0) >= this.#queue.finder.unexaminedFrom;
@@ -231,7 +233,7 @@ export class Dispatcher implements GroupObserver {
     const before = draft.offsets.length;
     const limit = before + Math.min(countMax, this.available, this.#share.run(priorities));
     for (let dropped = 0; lanes !== undefined && draft.offsets.length < limit && !draft.isFull && dropped < DROPPED_MAX; ) {
-      if (this.consumers !== undefined && this.#mayOvertake) break;
+      if (this.#isFifo && this.#mayOvertake) break;
       const slot = lanes.take(priority, this.state.isFull);
       if (slot === EMPTY) break;
       const outcome = this.#drafter.consider(draft, lanes, slot, nowMs);
@@ -253,9 +255,7 @@ export class Dispatcher implements GroupObserver {
   }
 
   grant(draft: LeaseDraft, taker: Taker): void {
-    // The horizon is withdrawn when the last consumer leaves, so only consumers get jobs early.
-    if (this.consumers?.has(taker.workerId) === true) this.consumers.horizon.adjust();
-    else if (this.consumers !== undefined) draft.mustWait = true;
+    this.consumers?.beforeGrant(draft, taker);
     draft.wantsResults ||= this.results.isKeeping;
     this.leases.grant(draft, taker, this.tenants.gate?.granting(draft.tenants));
     this.partition.granted();
@@ -386,7 +386,7 @@ export class Dispatcher implements GroupObserver {
 
   #build(): { readonly lanes: JobLanes; readonly finder: JobFinder } {
     const { state } = this;
-    const lanes = this.tenants.gate?.build() ?? new JobLanes(state.amqp === undefined ? "fair" : "fifo");
+    const lanes = this.tenants.gate?.build() ?? new JobLanes(this.#isFifo ? "fifo" : "fair");
     restoreLanes(lanes, state);
     this.limits?.build();
     return { lanes, finder: new JobFinder(this.partition, state, lanes, this.#unfit, this.#keyReader, this.filter, this.limits) };

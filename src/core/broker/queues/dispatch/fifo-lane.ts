@@ -2,7 +2,7 @@ import { DueHeap } from "./due-heap.js";
 import { EMPTY, type JobSlots } from "./job-slots.js";
 
 /**
- * The due jobs of one priority in an AMQP queue. They leave in the order of their offsets, so a returned job has its original place. A delayed job is placed
+ * The due jobs of one priority under a policy with the lanes "fifo". They leave in the order of their offsets, so a returned job has its original place. A delayed job is placed
  * by the time at which it became due.
  */
 export class FifoLane {

@@ -23,12 +23,13 @@ import type { LeaseDraft } from "./lease-draft.js";
 import { LeaseWatch } from "./lease-watch.js";
 import { reclaimable } from "./reclaimable.js";
 import { Reminders } from "./reminders.js";
-import { fateOf, fateOfLost, isLastDelivery, type Rules } from "./retry-rules.js";
+import type { Rules } from "./retry-rules.js";
 
 export interface GroupLeasesParts {
   readonly partition: LedQueuePartition;
   readonly group: DispatcherGroup;
   readonly state: GroupState;
+  readonly policy: { readonly lanes: "fair" | "fifo"; readonly reclaimsLeases: boolean };
   readonly events: JobEvents;
   readonly results: { readonly isAwaited: boolean };
   /** Called when a lease is applied, with its jobs that were finished before. A key is 0 unless the job had taken it. */
@@ -59,7 +60,7 @@ export class GroupLeases {
   #deadlines: DeadlineWatch | undefined;
   #count = 0;
   #lateResults = 0;
-  /** The number of unapplied steps that return jobs to an AMQP queue or drain it, and the callers that wait for them. */
+  /** The number of unapplied steps that return jobs to FIFO lanes or drain them, and the callers that wait for them. */
   #returning = 0;
   #onReturned: (() => void)[] = [];
   /** The deliveries that must follow the last lease that waits for its commit, or they would overtake it. */
@@ -97,7 +98,7 @@ export class GroupLeases {
     return this.#lateResults > 0;
   }
 
-  /** Whether an AMQP queue must hand out nothing, because earlier jobs are about to return to its head, or all are about to be discarded. */
+  /** Whether FIFO lanes must hand out nothing, because earlier jobs are about to return to their head, or all are about to be discarded. */
   get isReturning(): boolean {
     return this.#returning > 0;
   }
@@ -116,7 +117,7 @@ export class GroupLeases {
     if (this.#returning > 0) await new Promise<void>((resolve) => this.#onReturned.push(resolve));
   }
 
-  /** Discards the waiting jobs of an AMQP queue, and returns their number. */
+  /** Discards the waiting jobs of a served queue, and returns their number. */
   drain(): Promise<number> {
     return new Promise((resolve, reject) => {
       this.#write({ kind: "drain", group: this.#parts.group.info.id }, true, (outcome) =>
@@ -165,8 +166,7 @@ export class GroupLeases {
     this.#write(step, isHeldBack, (outcome) => {
       const refused = outcome instanceof Error ? draft.offsets : outcome.refused;
       onOutcome?.(refused.length);
-      // A lost lease would close an AMQP channel, although the queue has only dropped the message a moment too late.
-      const why = group.info.amqp === undefined ? "lost" : "cancelled";
+      const why = group.retries.revokeReason;
       if (isHeldBack) deliver(refused);
       else if (refused.length > 0 && !(outcome instanceof Error)) taker.revoke({ partition: partition.partition, leaseId: id, offsets: refused }, why);
       if (this.#followers === followers) this.#followers = undefined;
@@ -175,30 +175,30 @@ export class GroupLeases {
     });
   }
 
-  /** With its `taker`, progress in an AMQP queue also reclaims a lease that an earlier leader has not committed. */
+  /** With its `taker`, progress also reclaims a lease that an earlier leader has not committed, if the policy allows that. */
   settle(settlement: Settlement, done: VerdictOutcome, isUrgent: boolean, taker?: Taker): void {
     if (settlement.pauseTenantMs) return settleWithPause(this.#parts, settlement, done, (rest, answer) => this.settle(rest, answer, true, taker));
     const { group, state } = this.#parts;
     const { leaseId: lease, offsets, outcome } = settlement;
     this.fetched.settled(settlement);
-    if (outcome === "progress" && taker !== undefined && state.amqp !== undefined) this.#reclaim(settlement, taker);
+    if (outcome === "progress" && taker !== undefined && this.#parts.policy.reclaimsLeases) this.#reclaim(settlement, taker);
     if (outcome === "progress") return this.#whenApplied(lease, () => done(this.#noteProgress(settlement)));
     const { settings, id } = group.info;
     const isLate = outcome === "done" && !state.leases.has(lease) && !this.#proposed.has(lease);
-    // No leader has the term 0, so a small number is no lease at all.
+    // Terms start at 1, so a lease id with term 0 was never issued.
     const mayBeUncommitted = isLate && !isStrict(settings) && termOfLease(lease) > 0;
     const rules = this.#rules();
     // The next attempt would be due in 1970. The worker keeps the lease, and sends the result again.
     if (rules.nowMs === 0 && (outcome === "fail" || ((outcome === "retry" || outcome === "release") && settlement.delayMs > 0))) return done(timeUnknown());
     // Each failed job has a time of its own for the next attempt.
-    const parts = outcome === "fail" ? offsets.map((offset) => [offset]) : outcome === "retry" ? this.#byLastDelivery(offsets, rules) : [offsets];
+    const parts = outcome === "fail" ? offsets.map((offset) => [offset]) : outcome === "retry" ? this.#byLastAttempt(offsets, rules) : [offsets];
     const sum: StepResult = { count: 0, refused: [], late: [] };
     let left = parts.length;
     const retries = outcome === "fail" ? (state.leases.get(lease)?.retries ?? this.#proposedRetries.get(lease)) : undefined;
     const reported = reportedBy(settlement, this.#parts.partition.services.view.featureLevel);
     for (const part of parts) {
       const own = retries && { ...rules, settings: settingsOfJob(settings, retries, part[0] ?? 0) };
-      const fate = fateOf(settlement, state.tried.get(part[0] ?? 0) ?? UNTRIED, own ?? rules);
+      const fate = group.retries.fateOf(settlement, state.tried.get(part[0] ?? 0) ?? UNTRIED, own ?? rules);
       const step = { kind: "settle", group: id, lease, ...fate, ...reported, offsets: part, ...(mayBeUncommitted && { mayBeUncommitted }) } as const;
       if (isLate) this.#lateResults += 1;
       this.#write(step, isUrgent || isLate || outcome !== "done" || isStrict(settings) || this.#isAwaited(part), (result) => {
@@ -256,9 +256,12 @@ export class GroupLeases {
     }
   }
 
-  #byLastDelivery(offsets: readonly number[], rules: Rules): (readonly number[])[] {
-    if (rules.amqp?.deliveryLimit === undefined) return [offsets];
-    const isLast = (offset: number): boolean => isLastDelivery(this.#parts.state.tried.get(offset) ?? UNTRIED, rules);
+  #byLastAttempt(offsets: readonly number[], rules: Rules): (readonly number[])[] {
+    const { group, state } = this.#parts;
+    const { isLastAttempt } = group.retries;
+    if (isLastAttempt === undefined) return [offsets];
+    const isLast = (offset: number): boolean => isLastAttempt(state.tried.get(offset) ?? UNTRIED, rules);
+    if (!offsets.some(isLast)) return [offsets];
     return [offsets.filter(isLast), offsets.filter((offset) => !isLast(offset))].filter(({ length }) => length > 0);
   }
 
@@ -301,10 +304,13 @@ export class GroupLeases {
     const offsets = state.leases.get(id)?.jobs.offsets;
     if (offsets === undefined || !partition.isLed) return;
     const rules = this.#rules();
-    const isLast = (offset: number): boolean => fateOfLost(state.tried.get(offset) ?? UNTRIED, rules).deadReason !== undefined;
+    const isLast = (offset: number): boolean => group.retries.fateOfLost(state.tried.get(offset) ?? UNTRIED, rules).deadReason !== undefined;
     for (const part of [offsets.filter(isLast), offsets.filter((offset) => !isLast(offset))]) {
       if (part.length === 0) continue;
-      this.#write({ kind: "settle", group: group.info.id, lease: id, offsets: part, ...fateOfLost(state.tried.get(part[0] ?? 0) ?? UNTRIED, rules) }, true);
+      this.#write(
+        { kind: "settle", group: group.info.id, lease: id, offsets: part, ...group.retries.fateOfLost(state.tried.get(part[0] ?? 0) ?? UNTRIED, rules) },
+        true,
+      );
     }
     group.takerOf(worker)?.revoke({ partition: partition.partition, leaseId: id, offsets }, "lost");
   }
@@ -337,13 +343,13 @@ export class GroupLeases {
   #rules(): Rules {
     const { services } = this.#parts.partition;
     const { settings, amqp } = this.#parts.group.info;
-    return { settings, amqp: amqp?.rules, nowMs: services.nowMs(), random: services.random };
+    return { settings, served: amqp?.rules, nowMs: services.nowMs(), random: services.random };
   }
 
   #write(step: GroupStep, isUrgent: boolean, done?: StepOutcome): void {
     const { writer } = this.#parts.partition;
     const returns = step.kind === "drain" || (step.kind === "settle" && step.ending !== "done" && step.deadReason === undefined);
-    if (returns && this.#parts.state.amqp !== undefined) writer.add(step, this.#whileReturning(done));
+    if (returns && this.#parts.policy.lanes === "fifo") writer.add(step, this.#whileReturning(done));
     else if (isUrgent) writer.add(step, done);
     else writer.addLater(step, done);
   }

@@ -57,7 +57,7 @@ export class JobDrafter {
       draft.isAlone = true;
     }
     const priority = slots.priorities[slot] as number;
-    const attempts = job?.attempts || (consumers?.horizon.firstDelivery(draft, offset, priority, (batch.job(at)?.dueMs ?? 0) !== 0) ?? 0);
+    const attempts = job?.attempts || (consumers?.firstDelivery(draft, offset, priority, (batch.job(at)?.dueMs ?? 0) !== 0) ?? 0);
     draft.add(batch, offset, priority, slots.keys[slot] as number, attempts, expiresMs);
     if (lanes.hasTenantLimits) draft.tenants.push(lanes.tenantAt(slot));
     leases.granting.add(offset);

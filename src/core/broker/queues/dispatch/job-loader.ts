@@ -9,7 +9,7 @@ import { StoreOutage } from "./store-outage.js";
 
 const READ_RETRY_MS = 500;
 
-/** The purpose of a read: the group's filter, the look-ahead, the next job, the limits of an AMQP queue, or the tenant of a job. */
+/** The purpose of a read: the group's filter, the look-ahead, the next job, the limits of a served queue, or the tenant of a job. */
 type Purpose = "filter" | "ahead" | "next" | "limits" | "tenants";
 
 /** Provides the records for one dispatcher. It waits for at most one read for each purpose, and calls `wake` after each. */

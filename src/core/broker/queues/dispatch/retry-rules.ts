@@ -16,8 +16,18 @@ export interface Rules {
   readonly settings: QueueSettings;
   readonly nowMs: number;
   readonly random: Random;
-  /** The rules of an AMQP queue replace the limits and the back-off of the settings. */
-  readonly amqp?: QueueRules | undefined;
+  /** Present if the group serves a queue. */
+  readonly served: QueueRules | undefined;
+}
+
+/** The part of a `QueuePolicy` that decides on the jobs that workers return or lose. */
+export interface RetryPolicy {
+  /** The reason that a worker is given for a job that was finished while it was being sent. */
+  readonly revokeReason: "lost" | "cancelled";
+  fateOf(result: Result, job: TriedJob, rules: Rules): Fate;
+  fateOfLost(job: TriedJob, rules: Rules): Fate;
+  /** Whether a `retry` makes this job a dead letter. Without this method, all jobs of a `retry` have the same fate. */
+  isLastAttempt?(job: TriedJob, rules: Rules): boolean;
 }
 
 const LOST = "the lease ended, because the worker did not renew it";
@@ -25,16 +35,8 @@ const LOST = "the lease ended, because the worker did not renew it";
 /** Whether the job has lost so many leases that it may be what ends its workers. It then runs alone, so that it uses up no attempts of other jobs. */
 export const isSuspect = ({ lostLeases }: TriedJob, { lostLeasesMax }: QueueSettings): boolean => lostLeases > 0 && lostLeases >= Math.floor(lostLeasesMax / 2);
 
-/** Whether a message of an AMQP queue becomes a dead letter if its present delivery ends without an acknowledgement. */
-export const isLastDelivery = ({ attempts }: TriedJob, { amqp }: Rules): boolean => attempts >= (amqp?.deliveryLimit ?? Number.POSITIVE_INFINITY);
-
-const BEYOND_LIMIT = { error: "", deadReason: "delivery_limit" } as const;
-
-export function fateOf({ outcome, error, delayMs, awaitsResult }: Result, job: TriedJob, rules: Rules): Fate {
+function fateOf({ outcome, error, delayMs, awaitsResult }: Result, job: TriedJob, rules: Rules): Fate {
   const cut = error.slice(0, queueLimits.errorLength);
-  if (rules.amqp !== undefined && (outcome === "retry" || outcome === "fail")) {
-    return { ending: "postponed", ...(isLastDelivery(job, rules) ? BEYOND_LIMIT : delayMs > 0 && { dueMs: rules.nowMs + delayMs }) };
-  }
   if (outcome === "retry") return { ending: "postponed", dueMs: delayMs === 0 ? 0 : rules.nowMs + delayMs };
   if (outcome === "release" && delayMs > 0) return { ending: "released", dueMs: rules.nowMs + delayMs };
   if (outcome === "deadLetter") return { ending: "failed", error: cut, deadReason: "rejected" };
@@ -44,8 +46,7 @@ export function fateOf({ outcome, error, delayMs, awaitsResult }: Result, job: T
 }
 
 /** A job whose worker has died runs again at once: it has waited for the whole lease already. */
-export function fateOfLost(job: TriedJob, rules: Rules): Fate {
-  if (rules.amqp !== undefined) return { ending: "lost", ...(isLastDelivery(job, rules) && BEYOND_LIMIT) };
+function fateOfLost(job: TriedJob, rules: Rules): Fate {
   return job.lostLeases + 1 >= rules.settings.lostLeasesMax ? { ending: "lost", error: LOST, deadReason: "lost" } : { ending: "lost" };
 }
 
@@ -54,3 +55,5 @@ function backoffMs(earlierFailures: number, { settings, random }: Rules): number
   const ceiling = Math.min(settings.retryDelayMsMax, settings.retryDelayMsMin * 2 ** Math.min(earlierFailures, 40));
   return Math.ceil((ceiling / 2) * (1 + random.below(1_001) / 1_000));
 }
+
+export const ordinaryRetries: RetryPolicy = { revokeReason: "lost", fateOf, fateOfLost };

@@ -38,7 +38,7 @@ export class StoreOutage {
   }
 
   get mayReorder(): boolean {
-    return !this.#group.isOrdered && this.#group.amqp === undefined;
+    return !this.#group.isOrdered && this.#group.served === undefined;
   }
 
   /** Returns whether the caller must leave out a job that is not in memory. The jobs before a damaged one can still be read. */

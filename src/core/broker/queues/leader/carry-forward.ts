@@ -23,7 +23,7 @@ const SEGMENT_BYTES_MIN = ENTRY_BYTES;
 /**
  * Carries the needed records of as many expired segments as is worthwhile. Returns the offset before which the log may then be trimmed.
  *
- * @param isQueue whether an AMQP queue owns the topic. Its segments expire within a minute, so its backlog is carried only if that frees much space. A copy
+ * @param isQueue whether a served queue owns the topic. Its segments expire within a minute, so its backlog is carried only if that frees much space. A copy
  * would otherwise be the usual fate of a message, and would hide it from the readers of the topic.
  * @throws QuireError UNSUPPORTED if this broker lacks the compression of a needed record
  */

@@ -7,8 +7,10 @@ import { PartitionState } from "../../partition/partition-state.js";
 import { readableOffset } from "../../readable-range.js";
 import { Dispatcher, type DispatcherOwner } from "../dispatch/dispatcher.js";
 import { FlowRunner } from "../flows/flow-runner.js";
+import type { QueuePolicy } from "../queue-policy.js";
 import type { QueueServices } from "../queue-services.js";
 import type { HeldSchedule } from "../queues-port.js";
+import type { GroupState } from "../state/group-state.js";
 import { QueueState } from "../state/queue-state.js";
 import type { QueueStep } from "../state/queue-steps.js";
 import { Abandonment } from "./abandonment.js";
@@ -21,6 +23,8 @@ import { StepWriter } from "./step-writer.js";
 import { Sweeper } from "./sweeper.js";
 
 export interface QueuePartitionOwner {
+  /** Returns undefined if this build lacks the policy. */
+  policyOf(isServed: boolean): QueuePolicy | undefined;
   /** Returns the group as this broker serves it across partitions. */
   groupOf(info: QueueGroupInfo): DispatcherOwner;
   /** Starts or stops the calls to `tick`. */
@@ -28,7 +32,7 @@ export interface QueuePartitionOwner {
   closed(partition: QueuePartition): void;
 }
 
-/** A partition of AMQP queues rests after this many ticks without a change, in which it has freed its caches. */
+/** A partition of served queues rests after this many ticks without a change, in which it has freed its caches. */
 const QUIET_TICKS = 5;
 
 /** The queue groups and schedules of one partition during one term in which this broker leads it. */
@@ -96,7 +100,7 @@ export class QueuePartition implements LedQueuePartition {
     const groups = queues.groupsOf(this.topic);
     this.#flows?.nameGroups();
     for (const [id, dispatcher] of this.dispatchers) {
-      // A group that has begun to serve an AMQP queue needs another dispatcher. The log may show the change before the metadata, which has the rules.
+      // A group that has begun to serve a queue needs another dispatcher. The log may show the change before the metadata, which has the rules.
       if (groups.some((group) => group.id === id && (group.amqp === undefined || dispatcher.limits !== undefined))) continue;
       this.dispatchers.delete(id);
       dispatcher.close();
@@ -105,8 +109,8 @@ export class QueuePartition implements LedQueuePartition {
     for (const info of groups) {
       const group = state.groups.get(info.id);
       const serve = { kind: "serve-amqp", group: info.id } as const;
-      if (group !== undefined && info.amqp !== undefined && group.amqp === undefined) this.#change(serve);
-      else if (group !== undefined && !this.dispatchers.has(info.id)) this.dispatchers.set(info.id, new Dispatcher(this, this.#owner.groupOf(info), group));
+      if (group !== undefined && info.amqp !== undefined && group.served === undefined) this.#change(serve);
+      else if (group !== undefined && !this.dispatchers.has(info.id)) this.#dispatch(info, group);
       if (info.id <= state.newestGroup) continue;
       this.#change({
         kind: "begin",
@@ -162,8 +166,14 @@ export class QueuePartition implements LedQueuePartition {
     return [...this.dispatchers.values()].every(({ mayRest }) => mayRest);
   }
 
+  /** Without its policy, a group keeps its state and its records, and hands out nothing. */
+  #dispatch(info: QueueGroupInfo, state: GroupState): void {
+    const policy = this.#owner.policyOf(state.served !== undefined);
+    if (policy !== undefined) this.dispatchers.set(info.id, new Dispatcher(this, this.#owner.groupOf(info), state, policy));
+  }
+
   #beforeTransfer(): void {
-    for (const { consumers } of this.dispatchers.values()) consumers?.horizon.withdraw();
+    for (const { consumers } of this.dispatchers.values()) consumers?.beforeTransfer();
     this.writer.flush();
   }
 

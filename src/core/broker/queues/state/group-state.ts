@@ -4,9 +4,9 @@ import { OffsetSet } from "../../formats/offset-set.js";
 import type { FinishedStore } from "../results/finished-store.js";
 import { JobStacks, type SavedStacks } from "../results/job-stacks.js";
 import { TenantState } from "../tenants/tenant-state.js";
-import { AmqpGroupState, type SavedAmqpGroup } from "./amqp-group-state.js";
 import { DeadLetters, JOB_BYTES } from "./dead-letters.js";
 import { Lease, type SavedLease } from "./lease.js";
+import { type SavedServedGroup, ServedGroupState } from "./served-group-state.js";
 import { type TriedJob, TriedJobs } from "./tried-jobs.js";
 
 /** The ways in which a job is finished. */
@@ -40,12 +40,12 @@ interface SavedGroup {
   readonly lastStartMs?: number;
   readonly filterVersion?: number;
   readonly filteredTo?: number;
-  readonly amqp?: SavedAmqpGroup;
+  readonly amqp?: SavedServedGroup;
   /** Whether a `TenantState` follows. */
   readonly hasTenants?: true;
 }
 
-/** The dead letters of an AMQP queue that may wait for their exchange. */
+/** The dead letters of a served queue that may wait for their exchange. */
 const DYING_MAX = queueLimits.triedBytesPerPartition / JOB_BYTES;
 
 /** The number of offsets that a search passes over at once if all their unfinished jobs are running. */
@@ -75,8 +75,8 @@ export class GroupState {
   filterVersion = 0;
   /** The untouched records before this offset match that filter. */
   filteredTo = 0;
-  /** Present if the group serves an AMQP queue. */
-  amqp: AmqpGroupState | undefined;
+  /** Present if the group serves a queue. Snapshots have it in the field `amqp`. */
+  served: ServedGroupState | undefined;
   /** Called before a range is finished. */
   onFinish: ((from: number, to: number, how: Finish) => void) | undefined;
   /** Absent until `useTenants` is called. */
@@ -94,7 +94,7 @@ export class GroupState {
   /** Whether so many jobs have a history that no further ones may begin. */
   get isFull(): boolean {
     // A consumer with a large prefetch may hold all requeued messages, which must not stop the others.
-    if (this.amqp !== undefined) return this.tried.dying >= DYING_MAX || this.tried.bytes >= queueLimits.requeuedBytesPerPartition;
+    if (this.served !== undefined) return this.tried.dying >= DYING_MAX || this.tried.bytes >= queueLimits.requeuedBytesPerPartition;
     return this.tried.bytes + this.dead.holdingBytes >= queueLimits.triedBytesPerPartition;
   }
 
@@ -186,7 +186,7 @@ export class GroupState {
       lastStartMs: this.lastStartMs || undefined,
       filterVersion: this.filterVersion || undefined,
       filteredTo: this.filteredTo || undefined,
-      amqp: this.amqp?.save(),
+      amqp: this.served?.save(),
       hasTenants: (this.tenants?.size ?? 0) > 0 || undefined,
     };
     writer.text(JSON.stringify({ isOrdered: this.isOrdered, next: this.#next, totals, leases, ...newer }));
@@ -203,7 +203,7 @@ export class GroupState {
     group.lastStartMs = newer.lastStartMs ?? 0;
     group.filterVersion = newer.filterVersion ?? 0;
     group.filteredTo = newer.filteredTo ?? 0;
-    group.amqp = newer.amqp && new AmqpGroupState(newer.amqp);
+    group.served = newer.amqp && new ServedGroupState(newer.amqp);
     Object.assign(group.totals, totals);
     for (const saved of leases) group.leases.set(saved.id, Lease.restore(saved, saved.tenants && group.useTenants()));
     for (const part of [group.#unfinished, group.leased, group.tried, group.dead]) part.read(reader);

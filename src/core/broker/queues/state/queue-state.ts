@@ -11,7 +11,6 @@ import { FlowEntries, type SavedFlowEntries } from "../flows/flow-entries.js";
 import type { FlowState } from "../flows/flow-state.js";
 import { FinishedStores } from "../results/finished-stores.js";
 import { discardAbandoned } from "./abandoned-jobs.js";
-import { AmqpGroupState, type AmqpStep } from "./amqp-group-state.js";
 import { CancelledJobs, type SavedCancelledJobs } from "./cancelled-jobs.js";
 import { decodeCarriedRange } from "./carried-entry.js";
 import { type CarriedPiece, pieceAt, withoutRange } from "./carried-pieces.js";
@@ -26,6 +25,7 @@ import { applyIdEffect, noteJobs } from "./note-jobs.js";
 import { omitAborted } from "./omit-aborted.js";
 import { type AbandonStep, decodeSteps, type IndexAttachedStep, type QueueStep } from "./queue-steps.js";
 import { type ScheduledJob, ScheduledJobs } from "./scheduled-jobs.js";
+import { ServedGroupState, type ServedStep } from "./served-group-state.js";
 
 interface SavedState extends SavedFlowEntries {
   readonly newestGroup: number;
@@ -315,7 +315,7 @@ export class QueueState implements ModuleState {
       case "leave":
       case "horizon":
       case "close":
-        return this.#applyAmqp(step);
+        return this.#applyServed(step);
       case "flow-ends":
       case "flow-forget":
       case "flow-backlog":
@@ -339,11 +339,11 @@ export class QueueState implements ModuleState {
     }
   }
 
-  #applyAmqp(step: AmqpStep): StepResult | undefined {
+  #applyServed(step: ServedStep): StepResult | undefined {
     const group = this.groups.get(step.group);
     if (group === undefined) return undefined;
-    group.amqp ??= new AmqpGroupState();
-    return { ...noResult(), count: Number(group.amqp.apply(step)) };
+    group.served ??= new ServedGroupState();
+    return { ...noResult(), count: Number(group.served.apply(step)) };
   }
 
   #abandon(step: AbandonStep): StepResult {

@@ -10,12 +10,12 @@ import { checkVersion } from "../../formats/job-index.js";
 import type { BacklogStep, FlowStep, ImportFlowsStep, NameGroupStep } from "../flows/flow-steps.js";
 import type { FinishedStep } from "../results/finished-steps.js";
 import type { TenantStep } from "../tenants/tenant-state.js";
-import type { AmqpStep } from "./amqp-group-state.js";
 import type { DeadlineStep, LeaseDeadlines } from "./lease-deadlines.js";
 import type { OwnRetries } from "./own-retries.js";
 import type { PassScheduleStep } from "./scheduled-jobs.js";
+import type { ServedStep } from "./served-group-state.js";
 
-/** Only the group of an AMQP queue uses the last two. */
+/** Only the group of a served queue uses the last two. */
 export const DEAD_REASONS = ["failed", "rejected", "lost", "expired", "unreadable", "maxlen", "delivery_limit"] as const;
 export type DeadReason = (typeof DEAD_REASONS)[number];
 
@@ -203,7 +203,7 @@ export type QueueStep =
   | FinishedStep
   | AbandonStep
   | IndexAttachedStep
-  | AmqpStep
+  | ServedStep
   /** Sets `GroupState.unusedSinceMs` and `unusedUntilMs`. From feature level 9 on. */
   | { readonly kind: "unused"; readonly group: number; readonly sinceMs: number; readonly untilMs: number }
   /** With `offset`, a group from `earliest` skips the records before it. That field is from feature level 9 on. */

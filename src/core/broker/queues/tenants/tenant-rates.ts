@@ -1,5 +1,5 @@
+import { TimeHeap } from "../../../../base/algorithms/time-heap.js";
 import type { TenantLimits } from "../../../../base/queues/tenant-limits.js";
-import { TimeHeap } from "../message-limits/time-heap.js";
 import { NO_ROW, TenantTable } from "./tenant-table.js";
 
 /** The starts of this time may happen at once. A start that is late by no more than this does not delay the following ones. */

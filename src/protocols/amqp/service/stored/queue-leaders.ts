@@ -1,6 +1,6 @@
 import { countdown, ownCall } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
-import type { AmqpRequests, PartitionAnswer, PartitionRequest } from "../../../../core/broker/queues/queues-port.js";
+import type { ConsumerRequests, PartitionAnswer, PartitionRequest } from "../../../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
 import { askPartitions } from "../../../../server/routing/queues/peer-requests.js";
@@ -13,7 +13,7 @@ const RETRY_MS = 50;
 /** A leader that hangs is asked no longer than this, because another may have taken over. */
 const ATTEMPT_MS = amqpLimits.getWaitMs + 1_000;
 
-type Request<Kind extends keyof AmqpRequests> = Parameters<AmqpRequests[Kind]>[0] & { readonly kind: Kind };
+type Request<Kind extends keyof ConsumerRequests> = Parameters<ConsumerRequests[Kind]>[0] & { readonly kind: Kind };
 
 interface Change {
   readonly addsReady: boolean;
@@ -73,12 +73,12 @@ export class QueueLeaders {
     await Promise.all(awaited.map(([change]) => change));
   }
 
-  askAll<Kind extends keyof AmqpRequests>(request: Request<Kind>, signal: AbortSignal, waitMs?: number): Promise<PartitionAnswer<Kind>[]> {
+  askAll<Kind extends keyof ConsumerRequests>(request: Request<Kind>, signal: AbortSignal, waitMs?: number): Promise<PartitionAnswer<Kind>[]> {
     return Promise.all(this.partitions.map((partition) => this.ask<Kind>(partition, request, signal, waitMs)));
   }
 
   /** Repeats the request until it is answered, also if its outcome is unknown. @throws QuireError QUEUE_NOT_FOUND; the last refusal after `waitMs` */
-  async ask<Kind extends keyof AmqpRequests>(
+  async ask<Kind extends keyof ConsumerRequests>(
     partition: number,
     request: Request<Kind>,
     signal: AbortSignal,

@@ -5,15 +5,15 @@ export interface ConsumerTerms {
   readonly isExclusive: boolean;
 }
 
-/** The decision to delete a queue. See `QueueCloser`. */
+/** The decision to delete a queue. */
 export interface Closure {
   readonly ifEmpty: boolean;
   /** The number of ready messages at the decision. */
   readonly ready: number;
 }
 
-/** The steps of a group that serves an AMQP queue. From feature level 9 on. */
-export type AmqpStep = { readonly group: number } /** Creates `GroupState.amqp`, like each of the other steps. */ & (
+/** The steps of a group that serves a queue (`QueueGroupInfo.amqp`). From feature level 9 on. */
+export type ServedStep = { readonly group: number } /** Creates `GroupState.served`, like each of the other steps. */ & (
   | { readonly kind: "serve-amqp" }
   /** Refused if the new or a present consumer is exclusive. `autoDelete` needs feature level 10. */
   | ({ readonly kind: "join"; readonly worker: string; readonly autoDelete?: true } & ConsumerTerms)
@@ -23,7 +23,7 @@ export type AmqpStep = { readonly group: number } /** Creates `GroupState.amqp`,
   | { readonly kind: "close"; readonly closure: Closure }
 );
 
-/** Offsets by priority. A missing one is 0. See `SendHorizon`. */
+/** Offsets by priority. A missing one is 0. */
 export interface Horizons {
   /** A leader may send the jobs before these offsets before their lease is committed. */
   readonly earlyBefore: readonly number[];
@@ -31,14 +31,14 @@ export interface Horizons {
   readonly doubtfulBefore: readonly number[];
 }
 
-export interface SavedAmqpGroup extends Horizons {
+export interface SavedServedGroup extends Horizons {
   readonly consumers: readonly (readonly [string, ConsumerTerms])[];
   readonly closure?: Closure;
   readonly endsWithoutConsumers?: true;
 }
 
-/** The additional replicated state of a group that serves an AMQP queue. */
-export class AmqpGroupState {
+/** The additional replicated state of a group that serves a queue. Every replica keeps it, whether or not its build has the policy. */
+export class ServedGroupState {
   /** By the id of the worker, in the order in which they have joined. */
   readonly consumers: Map<string, ConsumerTerms>;
   horizons: Horizons;
@@ -46,7 +46,7 @@ export class AmqpGroupState {
   /** Whether the queue is an auto-delete queue that has had a consumer. */
   endsWithoutConsumers: boolean;
 
-  constructor({ consumers, closure, endsWithoutConsumers, ...horizons }: SavedAmqpGroup = { consumers: [], earlyBefore: [], doubtfulBefore: [] }) {
+  constructor({ consumers, closure, endsWithoutConsumers, ...horizons }: SavedServedGroup = { consumers: [], earlyBefore: [], doubtfulBefore: [] }) {
     this.consumers = new Map(consumers);
     this.horizons = horizons;
     this.closure = closure;
@@ -59,7 +59,7 @@ export class AmqpGroupState {
   }
 
   /** Returns false if the step is refused. */
-  apply(step: AmqpStep): boolean {
+  apply(step: ServedStep): boolean {
     switch (step.kind) {
       case "serve-amqp":
         return true;
@@ -79,7 +79,7 @@ export class AmqpGroupState {
     }
   }
 
-  save(): SavedAmqpGroup {
+  save(): SavedServedGroup {
     return {
       consumers: [...this.consumers],
       ...this.horizons,

@@ -1,8 +1,8 @@
-import { expiryMsOf, type QueueTtls } from "../../../../protocols/amqp/model/queue-ttl.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import type { JobBatch } from "../leader/job-batch.js";
-import type { GroupState } from "../state/group-state.js";
-import { TimeHeap } from "./time-heap.js";
+import { TimeHeap } from "../../../../base/algorithms/time-heap.js";
+import { OffsetSet } from "../../../../core/broker/formats/offset-set.js";
+import type { JobBatch } from "../../../../core/broker/queues/leader/job-batch.js";
+import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
+import { expiryMsOf, type QueueTtls } from "../../model/queue-ttl.js";
 
 /** A message that arrives with a shorter TTL is first offered to the waiting consumers, unless it is older than this and was readable before. */
 const OFFER_MS = 1_000;

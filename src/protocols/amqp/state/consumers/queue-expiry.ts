@@ -2,7 +2,7 @@ import { toQuireError } from "../../../../base/errors.js";
 import { CLOSED_QUEUES_LEVEL } from "../../../../base/feature-level.js";
 import type { Timer } from "../../../../base/ports.js";
 import { DELAY_MS_MAX, delay } from "../../../../base/waiting.js";
-import { amqpLimits } from "../../../../protocols/amqp/model/amqp-limits.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
 import type { EndingParts, QueueCloser } from "./queue-closer.js";
 
 const NEVER = Number.POSITIVE_INFINITY;

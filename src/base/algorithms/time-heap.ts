@@ -1,4 +1,4 @@
-import { NO_FLOAT64S } from "../../../../base/empty-arrays.js";
+import { NO_FLOAT64S } from "../empty-arrays.js";
 
 const CAPACITY_MIN = 16;
 

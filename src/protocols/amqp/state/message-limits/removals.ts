@@ -1,10 +1,10 @@
 import { queueLimits } from "../../../../base/limits.js";
-import { amqpLimits } from "../../../../protocols/amqp/model/amqp-limits.js";
-import { OffsetSet } from "../../formats/offset-set.js";
-import type { DispatcherGroup } from "../dispatch/dispatcher-group.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
-import type { GroupStep } from "../state/queue-steps.js";
+import { OffsetSet } from "../../../../core/broker/formats/offset-set.js";
+import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.js";
+import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
+import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
+import type { GroupStep } from "../../../../core/broker/queues/state/queue-steps.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
 
 const REASONS = ["maxlen", "expired"] as const;
 type Reason = (typeof REASONS)[number];

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SendHorizon } from "../../../../../src/core/broker/queues/consumers/send-horizon.js";
 import type { LedQueuePartition } from "../../../../../src/core/broker/queues/leader/led-partition.js";
 import type { StepOutcome } from "../../../../../src/core/broker/queues/leader/step-writer.js";
-import { AmqpGroupState, type AmqpStep } from "../../../../../src/core/broker/queues/state/amqp-group-state.js";
 import { noResult } from "../../../../../src/core/broker/queues/state/group-steps.js";
+import { ServedGroupState, type ServedStep } from "../../../../../src/core/broker/queues/state/served-group-state.js";
+import { SendHorizon } from "../../../../../src/protocols/amqp/state/consumers/send-horizon.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
 
-function leader(state: AmqpGroupState, highWatermark = 1_000) {
-  const proposed: [AmqpStep, StepOutcome][] = [];
-  const writer = { addLater: (step: AmqpStep, done: StepOutcome) => proposed.push([step, done]) };
+function leader(state: ServedGroupState, highWatermark = 1_000) {
+  const proposed: [ServedStep, StepOutcome][] = [];
+  const writer = { addLater: (step: ServedStep, done: StepOutcome) => proposed.push([step, done]) };
   const horizon = new SendHorizon({ writer, replica: { highWatermark }, services: { clock: new FakeClock() } } as unknown as LedQueuePartition, 1, state);
   return {
     horizon,
@@ -26,14 +26,14 @@ function leader(state: AmqpGroupState, highWatermark = 1_000) {
 }
 
 test("a job is sent early only before a committed horizon of its own priority, and never if it is delayed", () => {
-  const { send, commit } = leader(new AmqpGroupState());
+  const { send, commit } = leader(new ServedGroupState());
   assert.deepEqual([send(0), send(1)], ["waits", "waits"]);
   commit();
   assert.deepEqual([send(2), send(3, 1), send(4, 0, true), send(500)], ["early", "waits", "waits", "waits"]);
 });
 
 test("later leaders flag what may have been sent early, but neither the backlog behind it nor newer records", () => {
-  const state = new AmqpGroupState();
+  const state = new ServedGroupState();
   const first = leader(state);
   first.send(0);
   first.commit();
@@ -44,12 +44,12 @@ test("later leaders flag what may have been sent early, but neither the backlog 
   second.horizon.withdraw();
   second.commit();
 
-  const { send } = leader(new AmqpGroupState(JSON.parse(JSON.stringify(state.save()))));
+  const { send } = leader(new ServedGroupState(JSON.parse(JSON.stringify(state.save()))));
   assert.deepEqual([send(3), send(100), send(902, 5), send(903, 5)], ["waits flagged", "waits", "waits flagged", "waits"]);
 });
 
 test("a withdrawn horizon stops counting before its step is committed", () => {
-  const { horizon, send, commit } = leader(new AmqpGroupState());
+  const { horizon, send, commit } = leader(new ServedGroupState());
   send(0);
   commit();
   horizon.withdraw();

@@ -1,20 +1,23 @@
 /** Answers the requests for one partition of an AMQP queue. Each sees everything that was confirmed before it. */
 
 import { unreachable } from "../../../../base/assert.js";
-import { QuireError } from "../../../../base/errors.js";
+import type { QuireError } from "../../../../base/errors.js";
 import { queueLimits } from "../../../../base/limits.js";
-import { amqpLimits } from "../../../../protocols/amqp/model/amqp-limits.js";
-import { readableOffset } from "../../readable-range.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import { LeaseDraft } from "../dispatch/lease-draft.js";
-import type { AmqpRequests, PartitionAnswer, PartitionRequest } from "../queues-port.js";
+import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.js";
+import { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.js";
+import { notReady } from "../../../../core/broker/queues/dispatch/not-ready.js";
+import type { ConsumerRequests, PartitionAnswer, PartitionRequest } from "../../../../core/broker/queues/queues-port.js";
+import { readableOffset } from "../../../../core/broker/readable-range.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
 import type { Consumers } from "./consumers.js";
 
 const MARKER_LOOK_MS = 4;
 
-export async function answerAmqp(dispatcher: Dispatcher, request: PartitionRequest<keyof AmqpRequests>): Promise<PartitionAnswer<keyof AmqpRequests>> {
-  const { consumers } = dispatcher;
-  if (consumers === undefined) throw notReady(dispatcher, "does not serve its AMQP queue yet");
+export async function answerConsumerRequest(
+  dispatcher: Dispatcher,
+  consumers: Consumers,
+  request: PartitionRequest<keyof ConsumerRequests>,
+): Promise<PartitionAnswer<keyof ConsumerRequests>> {
   switch (request.kind) {
     case "join":
       use(dispatcher, consumers);
@@ -33,31 +36,25 @@ export async function answerAmqp(dispatcher: Dispatcher, request: PartitionReque
       return await get(dispatcher, consumers, request.worker);
     case "purge":
       await awaitMarkers(dispatcher);
-      await catchUp(dispatcher);
-      if (dispatcher.limits?.hasUnproposedLetters)
+      await catchUp(dispatcher, consumers);
+      if (consumers.limits?.hasUnproposedLetters)
         throw notReady(dispatcher, `cannot be purged while over ${amqpLimits.dyingMessages} dead letters wait for a target`);
       return await dispatcher.leases.drain();
     case "owed-letters": {
       await dispatcher.partition.replica.readIndex();
-      await catchUp(dispatcher);
+      await catchUp(dispatcher, consumers);
       const end = request.end ?? dispatcher.partition.replica.highWatermark;
-      return { end, count: (await dispatcher.limits?.countOwedLetters(end)) ?? 0 };
+      return { end, count: (await consumers.limits?.countOwedLetters(end)) ?? 0 };
     }
     default:
       return unreachable(request);
   }
 }
 
-const notReady = ({ group, partition: { topic, partition } }: Dispatcher, problem: string): QuireError =>
-  new QuireError("NOT_READY", `queue group ${group.info.name} in ${topic}/${partition} ${problem}; try again in a moment`, {
-    details: { topic, partition, group: group.info.name },
-    retryAfterMs: 20,
-  });
-
 /** A queue whose dead letters are blocked may stay for long, so a use keeps it instead of waiting for its deletion. */
-function use(dispatcher: Dispatcher, { expiry, closer }: Consumers): void {
+function use(dispatcher: Dispatcher, { expiry, closer, limits }: Consumers): void {
   if (closer.isClosing) throw notReady(dispatcher, "may be about to be deleted");
-  if (expiry.isDeleting || (expiry.isAbandoned && dispatcher.limits?.letters.isBlocked !== true)) throw notReady(dispatcher, "is being deleted");
+  if (expiry.isDeleting || (expiry.isAbandoned && limits?.isBlocked !== true)) throw notReady(dispatcher, "is being deleted");
   expiry.touch();
 }
 
@@ -77,8 +74,8 @@ async function awaitMarkers({ partition, state }: Dispatcher): Promise<void> {
 }
 
 /** Waits for the messages that are on their way back into the queue, or out of it. */
-async function catchUp(dispatcher: Dispatcher): Promise<void> {
-  const { leases, limits, partition } = dispatcher;
+async function catchUp(dispatcher: Dispatcher, { limits }: Consumers): Promise<void> {
+  const { leases, partition } = dispatcher;
   const { clock, deadlines } = partition.services;
   const endMs = clock.monotonicMs() + amqpLimits.getWaitMs;
   const late = (): QuireError => notReady(dispatcher, "is still looking for expired messages");
@@ -90,11 +87,11 @@ async function catchUp(dispatcher: Dispatcher): Promise<void> {
 async function count(dispatcher: Dispatcher, consumers: Consumers): Promise<PartitionAnswer<"count">> {
   await dispatcher.partition.replica.readIndex();
   await awaitMarkers(dispatcher);
-  await catchUp(dispatcher);
-  return { ready: await countReady(dispatcher), unacknowledged: dispatcher.leases.running, consumers: consumers.count };
+  await catchUp(dispatcher, consumers);
+  return { ready: await countReady(dispatcher, consumers), unacknowledged: dispatcher.leases.running, consumers: consumers.count };
 }
 
-async function countReady({ partition, state, leases, counter, limits }: Dispatcher): Promise<number> {
+async function countReady({ partition, state, leases, counter }: Dispatcher, { limits }: Consumers): Promise<number> {
   // Without marks no message is delayed, and the count needs no read.
   const { delayed = 0, retrying = 0 } = partition.state.marks.offsets.size === 0 ? {} : await counter.count();
   // The counter's own number may be older than `leaving`.
@@ -111,13 +108,13 @@ async function get(dispatcher: Dispatcher, consumers: Consumers, worker: string)
   // The lanes may lack a message of a higher priority that was confirmed in this turn.
   dispatcher.advance();
   for (let isConfirmed = false; ; ) {
-    await catchUp(dispatcher);
+    await catchUp(dispatcher, consumers);
     const taker = group.takerOf(worker);
     if (taker === undefined) throw notReady(dispatcher, `has no stream of ${worker}`);
     const draft = new LeaseDraft();
     if (dispatcher.pick(draft, 1) > 0) {
       dispatcher.grant(draft, taker);
-      return { remaining: await countReady(dispatcher) };
+      return { remaining: await countReady(dispatcher, consumers) };
     }
     if (dispatcher.isEmpty) {
       if (isConfirmed) return null;

@@ -1,18 +1,21 @@
 import type { Timer } from "../../../../base/ports.js";
-import { amqpLimits } from "../../../../protocols/amqp/model/amqp-limits.js";
-import { firstExpiryMs, haveSameTtls } from "../../../../protocols/amqp/model/queue-ttl.js";
-import type { ServedQueue } from "../../../../protocols/amqp/model/topology.js";
-import type { ProduceRequest } from "../../data-plane-port.js";
-import { readableOffset } from "../../readable-range.js";
-import { wholeLogOf } from "../../tiers/state/whole-log.js";
-import type { Dispatcher } from "../dispatch/dispatcher.js";
-import { expiresByItself } from "../dispatch/expires-by-itself.js";
-import type { Advance, JobTimes } from "../dispatch/job-finder.js";
-import type { JobLoader } from "../dispatch/job-loader.js";
-import { type JobBatch, withRecord } from "../leader/job-batch.js";
+import type { ProduceRequest } from "../../../../core/broker/data-plane-port.js";
+import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.js";
+import { expiresByItself } from "../../../../core/broker/queues/dispatch/expires-by-itself.js";
+import type { Advance } from "../../../../core/broker/queues/dispatch/job-finder.js";
+import type { JobLoader } from "../../../../core/broker/queues/dispatch/job-loader.js";
+import { type JobBatch, withRecord } from "../../../../core/broker/queues/leader/job-batch.js";
+import type { MessageRules } from "../../../../core/broker/queues/queue-policy.js";
+import type { Reservation } from "../../../../core/broker/queues/queues-port.js";
+import { readableOffset } from "../../../../core/broker/readable-range.js";
+import { wholeLogOf } from "../../../../core/broker/tiers/state/whole-log.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
+import { firstExpiryMs, haveSameTtls } from "../../model/queue-ttl.js";
+import type { ServedQueue } from "../../model/topology.js";
+import type { ConsumerTurns } from "../consumers/consumer-turns.js";
 import { BodySizes } from "./body-sizes.js";
 import { ExchangeLetters } from "./exchange-letters.js";
-import { bodySizesIn, hasLengthLimit, LengthAdmission, type Reservation } from "./length-admission.js";
+import { bodySizesIn, hasLengthLimit, LengthAdmission } from "./length-admission.js";
 import { MessageExpiry } from "./message-expiry.js";
 import { ReadyMessages } from "./ready-messages.js";
 import { Removals } from "./removals.js";
@@ -25,16 +28,17 @@ const UNKNOWN_TIME_MS = 1_000;
 /** The timer fires at most once in this time, so that many messages share a step. */
 const TIMER_STEP_MS = 5;
 
-type Parts = Pick<Dispatcher, "partition" | "group" | "state" | "leases" | "consumers" | "isLookAheadFull" | "wake">;
+type Parts = Pick<Dispatcher, "partition" | "group" | "state" | "leases" | "isLookAheadFull" | "wake">;
 
 /**
  * Applies the TTL, the length limits and the dead-letter exchange of an AMQP queue to one partition. Each round of its dispatcher calls `advance`, offers the
  * ready messages to the consumers, and then calls `offered`.
  */
-export class MessageLimits implements JobTimes {
-  readonly letters: ExchangeLetters;
+export class MessageLimits implements MessageRules {
+  readonly #letters: ExchangeLetters;
   readonly #parts: Parts;
   readonly #loader: JobLoader;
+  readonly #turns: ConsumerTurns;
   readonly #wake = (): void => this.#parts.wake();
   readonly #removals: Removals;
   readonly #admission: LengthAdmission;
@@ -56,19 +60,24 @@ export class MessageLimits implements JobTimes {
   #waiters: (() => void)[] = [];
   #isClosed = false;
 
-  constructor(parts: Parts, loader: JobLoader, queue: ServedQueue) {
+  constructor(parts: Parts, loader: JobLoader, turns: ConsumerTurns, queue: ServedQueue) {
     const { partition, group, state } = parts;
     this.#parts = parts;
     this.#loader = loader;
+    this.#turns = turns;
     this.#queue = queue;
     this.#removals = new Removals(partition, group, this.#wake);
     this.#admission = new LengthAdmission(partition.services.records);
-    this.letters = new ExchangeLetters(partition, group, state, this.#wake);
+    this.#letters = new ExchangeLetters(partition, group, state, this.#wake);
   }
 
   /** The number of messages that have expired or were dropped, although the replicated state still has them as waiting. */
   get leaving(): number {
     return this.#removals.offsets.size;
+  }
+
+  get isBlocked(): boolean {
+    return this.#letters.isBlocked;
   }
 
   /** Whether no message may be handed out, because the time of one is being read. */
@@ -108,7 +117,7 @@ export class MessageLimits implements JobTimes {
     const nowMs = partition.services.nowMs();
     const isOutOfSight = this.#parts.isLookAheadFull && this.#unfoundExpiryMs <= nowMs;
     if (nowMs === 0 || isOutOfSight || this.#isClosed || this.#loader.outage.isActive) return state.countUnfinished(0, end);
-    return this.#removals.offsets.count(0, end) + this.letters.countBefore(end);
+    return this.#removals.offsets.count(0, end) + this.#letters.countBefore(end);
   }
 
   isLeaving(offset: number): boolean {
@@ -177,8 +186,8 @@ export class MessageLimits implements JobTimes {
     if (!this.#isPaused) {
       this.#expiry?.offered(this.#round.nowMs, isComplete && !this.isReading);
       if (this.#expiry !== undefined && this.expire(nowMs) && isComplete && !this.#dropHead()) this.#wake();
-      if (this.leaving > 0 && expiresByItself(partition.replica, group.info.settings)) this.#removals.propose(this.letters.size);
-      this.letters.send(this.#queue);
+      if (this.leaving > 0 && expiresByItself(partition.replica, group.info.settings)) this.#removals.propose(this.#letters.size);
+      this.#letters.send(this.#queue);
       this.#expiry?.tidy(() => state.countUnfinished(0, this.#round.end));
       this.#sizes?.tidy(state, this.#round.end);
     }
@@ -195,7 +204,7 @@ export class MessageLimits implements JobTimes {
     this.expire(nowMs);
     const ready = this.#updateReady(nowMs);
     if (ready === undefined) return undefined;
-    if (this.letters.isBlocked && this.letters.size >= amqpLimits.dyingMessages) this.#admission.admitOnlyRejected(request, this.#queue);
+    if (this.#letters.isBlocked && this.#letters.size >= amqpLimits.dyingMessages) this.#admission.admitOnlyRejected(request, this.#queue);
     ready.measure(SLICE, this.#readSize);
     // No write waits for a failing object store, so the queue may exceed its limit meanwhile.
     const isEstimate = ready.unsized.size > 0 && !this.#loader.outage.isActive;
@@ -211,7 +220,7 @@ export class MessageLimits implements JobTimes {
   returned(offset: number, isDead: boolean): void {
     if (isDead) {
       this.finished(offset);
-      this.letters.add(offset);
+      this.#letters.add(offset);
     } else {
       this.#expiry?.returned(offset);
       this.#ready?.add(offset);
@@ -239,7 +248,7 @@ export class MessageLimits implements JobTimes {
   close(): void {
     this.#isClosed = true;
     this.#setTimer(Number.POSITIVE_INFINITY, 0);
-    this.letters.close();
+    this.#letters.close();
     this.#release();
   }
 
@@ -250,8 +259,7 @@ export class MessageLimits implements JobTimes {
 
   /** The number of messages that the consumers would take now. */
   get #wanted(): number {
-    const { group, consumers } = this.#parts;
-    return group.takers.reduce((sum, taker) => sum + (consumers?.turns.mayTake(taker) === true ? Math.max(0, taker.room) : 0), 0);
+    return this.#parts.group.takers.reduce((sum, taker) => sum + (this.#turns.mayTake(taker) ? Math.max(0, taker.room) : 0), 0);
   }
 
   /** The earliest expiry of a message that the search has not found yet. */

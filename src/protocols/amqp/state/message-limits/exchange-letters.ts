@@ -1,13 +1,13 @@
 import { type QuireError, type Reason, toQuireError } from "../../../../base/errors.js";
 import { MIB, queueLimits } from "../../../../base/limits.js";
 import type { Timer } from "../../../../base/ports.js";
-import type { DeathReason } from "../../../../protocols/amqp/model/death-reason.js";
-import type { ServedQueue } from "../../../../protocols/amqp/model/topology.js";
-import type { DispatcherGroup } from "../dispatch/dispatcher-group.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { ExchangeLetter } from "../queues-port.js";
-import type { GroupState } from "../state/group-state.js";
-import type { DeadReason } from "../state/queue-steps.js";
+import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.js";
+import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
+import type { ExchangeLetter } from "../../../../core/broker/queues/queues-port.js";
+import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
+import type { DeadReason } from "../../../../core/broker/queues/state/queue-steps.js";
+import type { DeathReason } from "../../model/death-reason.js";
+import type { ServedQueue } from "../../model/topology.js";
 
 /** The approximate maximum size of the letters that are in memory. */
 const ROUND_BYTES = MIB;

@@ -1,23 +1,18 @@
-import { QuireError, toQuireError } from "../../../../base/errors.js";
+import { toQuireError } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
-import { describeObject } from "../../../../protocols/amqp/model/amqp-refusals.js";
-import type { AmqpName } from "../../../../protocols/amqp/model/topology.js";
-import type { DispatcherGroup } from "../dispatch/dispatcher-group.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { PartitionAnswer, PartitionRequest } from "../queues-port.js";
-import type { AmqpGroupState, Closure } from "../state/amqp-group-state.js";
+import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.js";
+import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
+import type { PartitionAnswer, PartitionRequest } from "../../../../core/broker/queues/queues-port.js";
+import type { Closure, ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.js";
 
 /** The time after which the leader deletes a closed queue itself, because the broker that has asked may have failed. */
 const FALLBACK_MS = 2_000;
-
-export const queueClosing = (queue: AmqpName): QuireError =>
-  new QuireError("NOT_READY", `${describeObject("queue", queue)} may be about to be deleted; try again in a moment`, { retryAfterMs: 20 });
 
 /** The parts of a led queue that decide whether it may end. */
 export interface EndingParts {
   readonly partition: LedQueuePartition;
   readonly group: DispatcherGroup;
-  readonly state: AmqpGroupState;
+  readonly state: ServedGroupState;
   delayLeftMs(end: number): number;
   countOwedLetters(end: number): Promise<number> | undefined;
 }

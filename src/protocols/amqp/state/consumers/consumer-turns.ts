@@ -1,7 +1,7 @@
-import { brokerOfWorker } from "../../../../protocols/amqp/model/worker-id.js";
-import type { DispatcherGroup } from "../dispatch/dispatcher-group.js";
-import type { Taker } from "../queues-port.js";
-import type { AmqpGroupState } from "../state/amqp-group-state.js";
+import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.js";
+import type { Taker } from "../../../../core/broker/queues/queues-port.js";
+import type { ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.js";
+import { brokerOfWorker } from "../../model/worker-id.js";
 
 /**
  * Chooses the consumer that gets the next jobs of one partition: the only active one, or else those of the highest priority that have room, in turn. A worker
@@ -9,14 +9,14 @@ import type { AmqpGroupState } from "../state/amqp-group-state.js";
  */
 export class ConsumerTurns {
   readonly #group: DispatcherGroup;
-  readonly #state: AmqpGroupState;
+  readonly #state: ServedGroupState;
   readonly #hasLeases: (worker: string) => boolean;
   /** The workers that may have room, by priority, in the order of their turns. */
-  readonly #hungry = new Map<number, Set<Taker>>();
+  readonly #takersWithRoom = new Map<number, Set<Taker>>();
   /** The only active consumer, and the other consumers whose leases must end before it begins. Derived from the replicated order of the consumers. */
   #single: { readonly worker: string | undefined; predecessors: readonly string[] } | undefined;
 
-  constructor(group: DispatcherGroup, state: AmqpGroupState, hasLeases: (worker: string) => boolean) {
+  constructor(group: DispatcherGroup, state: ServedGroupState, hasLeases: (worker: string) => boolean) {
     this.#group = group;
     this.#state = state;
     this.#hasLeases = hasLeases;
@@ -24,7 +24,7 @@ export class ConsumerTurns {
 
   /** The number of workers among which the available jobs are shared. */
   get size(): number {
-    return this.#isSingle ? 1 : (this.#hungry.get(this.#highest)?.size ?? 1);
+    return this.#isSingle ? 1 : (this.#takersWithRoom.get(this.#highest)?.size ?? 1);
   }
 
   /** Must be called after a consumer has joined or left. */
@@ -38,7 +38,7 @@ export class ConsumerTurns {
 
   offer(taker: Taker): void {
     const priority = this.#priorityOf(taker.workerId);
-    if (priority !== undefined) this.#hungry.set(priority, (this.#hungry.get(priority) ?? new Set()).add(taker));
+    if (priority !== undefined) this.#takersWithRoom.set(priority, (this.#takersWithRoom.get(priority) ?? new Set()).add(taker));
   }
 
   /** Must be called before the worker leaves the replicated state, which has its priority. */
@@ -52,9 +52,9 @@ export class ConsumerTurns {
       const taker = this.#group.takerOf(this.#active() ?? "");
       return taker !== undefined && isReady(taker) ? taker : undefined;
     }
-    while (this.#hungry.size > 0) {
+    while (this.#takersWithRoom.size > 0) {
       const priority = this.#highest;
-      for (const taker of this.#hungry.get(priority) ?? []) {
+      for (const taker of this.#takersWithRoom.get(priority) ?? []) {
         if (this.mayTake(taker) && isReady(taker)) return taker;
         this.#delete(priority, taker);
       }
@@ -74,7 +74,7 @@ export class ConsumerTurns {
 
   get #highest(): number {
     let highest = Number.NEGATIVE_INFINITY;
-    for (const priority of this.#hungry.keys()) highest = Math.max(highest, priority);
+    for (const priority of this.#takersWithRoom.keys()) highest = Math.max(highest, priority);
     return highest;
   }
 
@@ -84,8 +84,8 @@ export class ConsumerTurns {
   }
 
   #delete(priority: number, taker: Taker): void {
-    const takers = this.#hungry.get(priority);
-    if (takers?.delete(taker) === true && takers.size === 0) this.#hungry.delete(priority);
+    const takers = this.#takersWithRoom.get(priority);
+    if (takers?.delete(taker) === true && takers.size === 0) this.#takersWithRoom.delete(priority);
   }
 
   #active(): string | undefined {

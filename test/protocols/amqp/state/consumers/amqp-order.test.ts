@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { queueLimits } from "../../../../../src/base/limits.js";
 import { ByteReader, ByteWriter } from "../../../../../src/core/broker/formats/bytes.js";
-import { AmqpGroupState } from "../../../../../src/core/broker/queues/state/amqp-group-state.js";
 import { JOB_BYTES } from "../../../../../src/core/broker/queues/state/dead-letters.js";
 import { GroupState } from "../../../../../src/core/broker/queues/state/group-state.js";
+import { ServedGroupState } from "../../../../../src/core/broker/queues/state/served-group-state.js";
 import { UNTRIED } from "../../../../../src/core/broker/queues/state/tried-jobs.js";
 import { amqpGroup } from "../message-limits/amqp-group.js";
 
@@ -32,7 +32,7 @@ test("a message that has failed again and again returns at once, and never runs 
 
 test("requeued messages do not fill an AMQP queue, but dead letters that wait do", () => {
   const state = new GroupState(false, 0);
-  state.amqp = new AmqpGroupState();
+  state.served = new ServedGroupState();
   const count = Math.ceil(queueLimits.triedBytesPerPartition / JOB_BYTES);
   const dying = { ...UNTRIED, deadReason: "rejected" } as const;
   for (let offset = 0; offset < count; offset++) state.tried.set(offset, UNTRIED);
@@ -45,9 +45,9 @@ test("requeued messages do not fill an AMQP queue, but dead letters that wait do
 
 test("a snapshot keeps the consumers in their order", () => {
   const state = new GroupState(false, 0);
-  state.amqp = new AmqpGroupState();
-  for (const worker of ["b", "a"]) state.amqp.apply({ kind: "join", group: 1, worker, priority: 3, isExclusive: false });
+  state.served = new ServedGroupState();
+  for (const worker of ["b", "a"]) state.served.apply({ kind: "join", group: 1, worker, priority: 3, isExclusive: false });
   const writer = new ByteWriter();
   state.write(writer);
-  assert.deepEqual(GroupState.read(new ByteReader(writer.written)).amqp?.save(), state.amqp.save());
+  assert.deepEqual(GroupState.read(new ByteReader(writer.written)).served?.save(), state.served.save());
 });

@@ -1,8 +1,8 @@
-import { SERVER_NAME_PREFIX } from "../../../../protocols/amqp/model/queue-rules.js";
-import type { ServedQueue } from "../../../../protocols/amqp/model/topology.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { GroupState } from "../state/group-state.js";
-import { readPage } from "../state/marks.js";
+import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
+import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
+import { readPage } from "../../../../core/broker/queues/state/marks.js";
+import { SERVER_NAME_PREFIX } from "../../model/queue-rules.js";
+import type { ServedQueue } from "../../model/topology.js";
 
 /**
  * Returns the remaining delay of some message before `end` that must outlive its queue, or 0 if there is none.

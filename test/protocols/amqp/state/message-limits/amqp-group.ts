@@ -10,8 +10,9 @@ import { recordCodec } from "../../../../../src/node/record-codec.js";
 import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
 import { recordOfMessage } from "../../../../../src/protocols/amqp/model/message-record.js";
 import type { QueueRules } from "../../../../../src/protocols/amqp/model/topology.js";
+import { amqpQueuePolicy } from "../../../../../src/protocols/amqp/state/amqp-queue-policy.js";
+import { AT, fixture } from "../../../../core/broker/fixture.js";
 import { settle } from "../../../../support/fake-clock.js";
-import { AT, fixture } from "../../fixture.js";
 
 const GROUP = 1;
 const TURNS = 12;
@@ -53,7 +54,11 @@ function bodiesOf({ records, offsets }: LeaseDelivery): string[] {
 export async function amqpGroup(rules: Partial<QueueRules>) {
   let queues = new Queues();
   const { letters, target, routeDeadLetters } = fakeExchange();
-  const { dataPlane, view, replica, clock } = fixture({ queues: () => queues, queueCluster: () => ({ routeDeadLetters }) as QueueCluster });
+  const { dataPlane, view, replica, clock } = fixture({
+    queues: () => queues,
+    queuePolicies: { served: amqpQueuePolicy },
+    queueCluster: () => ({ routeDeadLetters }) as QueueCluster,
+  });
   const propose = replica.propose.bind(replica);
   replica.propose = (...proposal) => {
     propose(...proposal);

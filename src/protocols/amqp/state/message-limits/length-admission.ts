@@ -1,23 +1,16 @@
 import { QuireError } from "../../../../base/errors.js";
 import { overflowError } from "../../../../base/queues/overflow.js";
 import { Compression } from "../../../../base/records/record-batch.js";
-import { amqpLimits } from "../../../../protocols/amqp/model/amqp-limits.js";
-import { queueFull } from "../../../../protocols/amqp/model/amqp-refusals.js";
-import { fieldOf, stringOf } from "../../../../protocols/amqp/model/field-table.js";
-import { type MessageRecord, messageOfRecord } from "../../../../protocols/amqp/model/message-record.js";
-import type { ServedQueue } from "../../../../protocols/amqp/model/topology.js";
-import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
-import type { ProduceRequest } from "../../data-plane-port.js";
-import type { RecordCodec } from "../../formats/record-codec.js";
+import type { ProduceRequest } from "../../../../core/broker/data-plane-port.js";
+import type { RecordCodec } from "../../../../core/broker/formats/record-codec.js";
+import type { Reservation } from "../../../../core/broker/queues/queues-port.js";
+import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
+import { queueFull } from "../../model/amqp-refusals.js";
+import { fieldOf, stringOf } from "../../model/field-table.js";
+import { type MessageRecord, messageOfRecord } from "../../model/message-record.js";
+import type { ServedQueue } from "../../model/topology.js";
 import type { BodySizes } from "./body-sizes.js";
-
-/** The room that an admitted batch reserves. */
-export interface Reservation {
-  /** Must be called when the batch is proposed, before the next batch is checked. */
-  proposed(): void;
-  /** Must be called with the outcome of the proposal; undefined if it has failed. */
-  settled(baseOffset: number | undefined): void;
-}
 
 /** A queue at the moment at which a batch arrives. */
 export interface Occupancy {

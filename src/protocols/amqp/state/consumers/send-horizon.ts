@@ -1,6 +1,6 @@
-import type { LeaseDraft } from "../dispatch/lease-draft.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { AmqpGroupState } from "../state/amqp-group-state.js";
+import type { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.js";
+import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
+import type { ServedGroupState } from "../../../../core/broker/queues/state/served-group-state.js";
 
 /** The horizon is ahead by the number of jobs in the current and the previous period. It is moved when half of that is left, which outlasts a lingering step. */
 const PERIOD_MS = 400;
@@ -24,7 +24,7 @@ export class SendHorizon {
   #jobs = 0;
   #earlierJobs = 0;
 
-  constructor(partition: LedQueuePartition, group: number, { horizons: { earlyBefore, doubtfulBefore } }: AmqpGroupState) {
+  constructor(partition: LedQueuePartition, group: number, { horizons: { earlyBefore, doubtfulBefore } }: ServedGroupState) {
     this.#partition = partition;
     this.#group = group;
     this.#earlyBefore = earlyBefore;

@@ -1,36 +1,30 @@
 import { QuireError } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
-import { amqpLimits } from "../../../../protocols/amqp/model/amqp-limits.js";
-import { brokerOfWorker } from "../../../../protocols/amqp/model/worker-id.js";
-import type { DispatcherGroup } from "../dispatch/dispatcher-group.js";
-import type { GroupLeases } from "../dispatch/group-leases.js";
-import type { LedQueuePartition } from "../leader/led-partition.js";
-import type { Taker } from "../queues-port.js";
-import type { AmqpGroupState, AmqpStep, ConsumerTerms } from "../state/amqp-group-state.js";
-import type { GroupState } from "../state/group-state.js";
+import type { Dispatcher } from "../../../../core/broker/queues/dispatch/dispatcher.js";
+import type { JobLoader } from "../../../../core/broker/queues/dispatch/job-loader.js";
+import type { LeaseDraft } from "../../../../core/broker/queues/dispatch/lease-draft.js";
+import type { ConsumerRules } from "../../../../core/broker/queues/queue-policy.js";
+import type { ConsumerRequests, PartitionAnswer, PartitionRequest, Taker } from "../../../../core/broker/queues/queues-port.js";
+import type { ConsumerTerms, ServedGroupState, ServedStep } from "../../../../core/broker/queues/state/served-group-state.js";
+import { amqpLimits } from "../../model/amqp-limits.js";
+import { brokerOfWorker } from "../../model/worker-id.js";
+import { MessageLimits } from "../message-limits/message-limits.js";
+import { answerConsumerRequest } from "./consumer-requests.js";
 import { ConsumerTurns } from "./consumer-turns.js";
 import { delayLeftMs } from "./delay-left.js";
 import { type EndingParts, QueueCloser } from "./queue-closer.js";
 import { QueueExpiry } from "./queue-expiry.js";
 import { SendHorizon } from "./send-horizon.js";
 
-export interface ConsumersParts {
-  readonly partition: LedQueuePartition;
-  readonly group: DispatcherGroup;
-  readonly state: GroupState;
-  readonly leases: GroupLeases;
-  readonly limits: { countOwedLetters(end: number): Promise<number> } | undefined;
-  wake(): void;
-}
-
 /** The consumers of an AMQP queue in one partition that this broker leads. The replicated state lists them, so their order and their count survive a failover. */
-export class Consumers {
+export class Consumers implements ConsumerRules {
+  readonly limits: MessageLimits | undefined;
   readonly turns: ConsumerTurns;
-  readonly horizon: SendHorizon;
   readonly expiry: QueueExpiry;
   readonly closer: QueueCloser;
-  readonly #parts: ConsumersParts;
-  readonly #state: AmqpGroupState;
+  readonly #horizon: SendHorizon;
+  readonly #dispatcher: Dispatcher;
+  readonly #state: ServedGroupState;
   /** The number of successive ticks at which a worker has been out of reach. */
   #absences: Map<string, number> | undefined;
   /** The consumers that a new leader waits for, because they may reclaim leases that its predecessor has not committed. */
@@ -39,38 +33,47 @@ export class Consumers {
   #joining = 0;
   #onAdvance: (() => void)[] = [];
 
-  constructor(parts: ConsumersParts, state: AmqpGroupState) {
-    const { partition, group, leases } = parts;
-    this.#parts = parts;
+  constructor(dispatcher: Dispatcher, state: ServedGroupState, loader: JobLoader) {
+    const { partition, group, leases } = dispatcher;
+    this.#dispatcher = dispatcher;
     this.#state = state;
     this.turns = new ConsumerTurns(group, state, (worker) => leases.hasAny(worker));
-    this.horizon = new SendHorizon(partition, group.info.id, state);
+    this.#horizon = new SendHorizon(partition, group.info.id, state);
     const ending: EndingParts = {
       partition,
       group,
       state,
-      delayLeftMs: (end) => delayLeftMs(partition, parts.state, group.info.amqp, end),
-      countOwedLetters: (end) => parts.limits?.countOwedLetters(end),
+      delayLeftMs: (end) => delayLeftMs(partition, dispatcher.state, group.info.amqp, end),
+      countOwedLetters: (end) => this.limits?.countOwedLetters(end),
     };
     this.closer = new QueueCloser(ending);
     this.expiry = new QueueExpiry({ ...ending, closer: this.closer, isUsed: () => this.count + this.#joining > 0 });
     this.closer.start();
-    if (parts.state.nextUnleased(0) < this.horizon.doubtfulEnd) this.#awaitConsumers();
+    if (dispatcher.state.nextUnleased(0) < this.#horizon.doubtfulEnd) this.#awaitConsumers();
+    this.limits = group.info.amqp && new MessageLimits(dispatcher, loader, this.turns, group.info.amqp);
   }
 
   /** Includes the workers of other protocols that are connected. */
   get count(): number {
-    return this.#state.consumers.size + this.#parts.group.takers.filter(({ workerId }) => brokerOfWorker(workerId) === undefined).length;
+    return this.#state.consumers.size + this.#dispatcher.group.takers.filter(({ workerId }) => brokerOfWorker(workerId) === undefined).length;
   }
 
   /** Whether `tick` has anything to watch. */
   get needsTicks(): boolean {
-    return this.#state.consumers.size > 0 || this.#parts.leases.running > 0;
+    return this.#state.consumers.size > 0 || this.#dispatcher.leases.running > 0;
   }
 
   /** Whether no job may be handed out yet. */
   get isAwaiting(): boolean {
     return this.#awaited !== undefined;
+  }
+
+  get isClosing(): boolean {
+    return this.closer.isClosing;
+  }
+
+  answer(request: PartitionRequest<keyof ConsumerRequests>): Promise<PartitionAnswer<keyof ConsumerRequests>> {
+    return answerConsumerRequest(this.#dispatcher, this, request);
   }
 
   has(worker: string): boolean {
@@ -79,7 +82,7 @@ export class Consumers {
 
   /** Resolves with false if an exclusive consumer prevents it. Idempotent. */
   async join(worker: string, { priority, isExclusive }: ConsumerTerms): Promise<boolean> {
-    const { group, partition } = this.#parts;
+    const { group, partition } = this.#dispatcher;
     const { consumersPerQueue: limit } = amqpLimits;
     if (!this.has(worker) && this.#state.consumers.size >= limit) {
       throw new QuireError("PRECONDITION_FAILED", `the queue has ${limit} consumers, which is the limit; cancel some, or use further queues`);
@@ -99,7 +102,7 @@ export class Consumers {
     const taker = group.takerOf(worker);
     if (taker !== undefined) this.turns.offer(taker);
     partition.rouse();
-    this.#parts.wake();
+    this.#dispatcher.wake();
     return isJoined;
   }
 
@@ -115,9 +118,27 @@ export class Consumers {
     if (this.#awaited?.workers.delete(taker.workerId) === true && this.#awaited.workers.size === 0) this.#stopAwaiting();
   }
 
+  offer(taker: Taker): void {
+    this.turns.offer(taker);
+  }
+
   detached(taker: Taker): void {
     this.turns.remove(taker);
     if (brokerOfWorker(taker.workerId) === undefined) this.expiry.touch();
+  }
+
+  firstDelivery(draft: LeaseDraft, offset: number, priority: number, isDelayed: boolean): number {
+    return this.#horizon.firstDelivery(draft, offset, priority, isDelayed);
+  }
+
+  /** The horizon is withdrawn when the last consumer leaves, so only consumers get jobs early. */
+  beforeGrant(draft: LeaseDraft, { workerId }: Taker): void {
+    if (this.has(workerId)) this.#horizon.adjust();
+    else draft.mustWait = true;
+  }
+
+  beforeTransfer(): void {
+    this.#horizon.withdraw();
   }
 
   /** Calls `run` once, after the dispatcher has next looked for jobs or has closed. */
@@ -132,7 +153,7 @@ export class Consumers {
 
   /** Called every second. Removes the workers that are out of reach, long before their leases would end. Counts ticks, because this broker may have been paused. */
   tick(): void {
-    const { group, leases, partition } = this.#parts;
+    const { group, leases, partition } = this.#dispatcher;
     const before = this.#absences;
     this.#absences = undefined;
     for (const worker of new Set([...this.#state.consumers.keys(), ...leases.workers])) {
@@ -145,7 +166,7 @@ export class Consumers {
       if (ticks >= (isAttached || isAlive ? amqpLimits.unreachableTicks : amqpLimits.goneTicks)) this.#evict(worker);
       else this.#absences = (this.#absences ?? new Map()).set(worker, ticks);
     }
-    if (this.#state.consumers.size > 0) this.horizon.adjust();
+    if (this.#state.consumers.size > 0) this.#horizon.adjust();
   }
 
   close(): void {
@@ -156,7 +177,7 @@ export class Consumers {
   }
 
   #evict(worker: string): void {
-    const { group, leases, partition } = this.#parts;
+    const { group, leases, partition } = this.#dispatcher;
     leases.expireAll(worker);
     if (this.has(worker)) this.#leave(worker, () => {});
     // A live worker opens another link, and joins again.
@@ -164,28 +185,28 @@ export class Consumers {
   }
 
   #leave(worker: string, done: (outcome: boolean | Error) => void): void {
-    const { group } = this.#parts;
+    const { group } = this.#dispatcher;
     const taker = group.takerOf(worker);
     if (taker !== undefined) this.turns.remove(taker);
-    if (this.#state.consumers.size <= 1) this.horizon.withdraw();
+    if (this.#state.consumers.size <= 1) this.#horizon.withdraw();
     this.#write({ kind: "leave", group: group.info.id, worker }, (outcome) => {
-      if (this.#state.consumers.size === 0) this.horizon.withdraw();
+      if (this.#state.consumers.size === 0) this.#horizon.withdraw();
       if (outcome === true) this.expiry.touch();
       done(outcome);
     });
   }
 
-  #write(step: AmqpStep, done: (outcome: boolean | Error) => void): void {
-    this.#parts.partition.writer.add(step, (outcome) => {
+  #write(step: ServedStep, done: (outcome: boolean | Error) => void): void {
+    this.#dispatcher.partition.writer.add(step, (outcome) => {
       this.turns.changed();
-      this.#parts.wake();
+      this.#dispatcher.wake();
       done(outcome instanceof Error ? outcome : outcome.count > 0);
     });
   }
 
   /** A consumer that is connected already takes the whole time: its reclaim was refused, and is repeated after a pause. */
   #awaitConsumers(): void {
-    const { view, clock } = this.#parts.partition.services;
+    const { view, clock } = this.#dispatcher.partition.services;
     const workers = new Set([...this.#state.consumers.keys()].filter((id) => view.isAlive(brokerOfWorker(id) ?? view.self)));
     if (workers.size > 0) this.#awaited = { workers, timer: clock.after(amqpLimits.reclaimMs, () => this.#stopAwaiting()) };
   }
@@ -193,6 +214,6 @@ export class Consumers {
   #stopAwaiting(): void {
     this.#awaited?.timer.cancel();
     this.#awaited = undefined;
-    this.#parts.wake();
+    this.#dispatcher.wake();
   }
 }
