@@ -27,14 +27,15 @@ export const ROCKETMQ_PROTOS = "src/protocols/rocketmq/proto";
 const ROCKETMQ_FILE = "apache/rocketmq/v2/service.proto";
 const dist = (/** @type {string} */ path) => join(root, "dist", "src", path);
 
-/** Writes the types of the public messages, which `src/wire/messages/generated-message.ts` refines. */
+/** Writes the types of the public protocol, and those of RocketMQ's messages, which its listener refines. */
 export async function writeMessageTypes() {
   const folder = "src/wire/generated";
   rmSync(join(root, folder), { recursive: true, force: true });
   const decoding = ["--longs=Number", "--enums=Number", "--defaults", "--oneofs"];
   const naming = ["--inputTemplate=%sInit", "--outputTemplate=%s", "--importFileExtension=.js", "--includeComments", "--grpcLib=@grpc/grpc-js"];
   const folders = ["--includeDirs", "proto", ROCKETMQ_PROTOS, `--outDir=${folder}`];
-  await startTool("proto-loader-gen-types", [...decoding, ...naming, ...folders, "--", ...PUBLIC_FILES, ROCKETMQ_FILE]);
+  await startTool("proto-loader-gen-types", [...decoding, ...naming, ...folders, "--", ROCKETMQ_FILE]);
+  (await import("./protocol-types.mjs")).writeProtocolTypes();
   return filesIn(folder);
 }
 

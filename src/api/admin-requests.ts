@@ -5,15 +5,8 @@ import type { Cleanup } from "../base/topics/cleanup.js";
 import { describeBounds, isWithin, topicBounds } from "../base/topics/number-bounds.js";
 import type { TimestampType } from "../base/topics/timestamp-type.js";
 import type { TopicChange, TopicRequest, TopicSettings } from "../core/cluster/view.js";
-import {
-  type CreateTopicRequest,
-  cleanupFrom,
-  FlushMode,
-  type TopicMessage,
-  type TopicSettingsMessage,
-  timestampTypeFrom,
-  type UpdateTopicRequest,
-} from "../wire/messages/admin-messages.js";
+import type { CreateTopicRequest, TopicMessage, TopicSettingsMessage, UpdateTopicRequest } from "../wire/generated/messages.js";
+import { cleanupFrom, FlushMode, timestampTypeFrom } from "../wire/messages/admin-messages.js";
 import { kafkaConfigsFrom, type NumericSetting, settingFields } from "./topic-messages.js";
 import { count, integer, refuseField, required, topicName } from "./validate.js";
 

@@ -20,7 +20,7 @@ import type {
   TrimRecordsResponse,
   UpdateTopicRequest,
   UpdateTopicResponse,
-} from "../wire/messages/admin-messages.js";
+} from "../wire/generated/messages.js";
 import type { Empty, Init } from "../wire/messages/messages.js";
 import { parseCreateTopic, parseUpdateTopic } from "./admin-requests.js";
 import { partitionStates } from "./describe-cluster.js";

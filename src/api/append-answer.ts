@@ -1,7 +1,7 @@
 /** Creates the response to an `Append`, with one result for each record or for each partition. */
 import { QuireError } from "../base/errors.js";
 import type { WrittenRecords } from "../server/routing/append.js";
-import type { AppendedPart, AppendedRecord, AppendResponse } from "../wire/messages/data-messages.js";
+import type { AppendedPartMessage, AppendedRecordMessage, AppendResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
 import { type FittedError, fitErrors, responseBytesMax } from "./response-size.js";
@@ -23,7 +23,7 @@ const PARTITION_BYTES = 2;
 
 /** Returns a response with one result for each of the `count` records, in their order. */
 export function answerByRecord(parts: readonly AnsweredPart[], count: number): Init<AppendResponse> {
-  const records: Init<AppendedRecord>[] = new Array(count);
+  const records: Init<AppendedRecordMessage>[] = new Array(count);
   const errors = errorsOf(parts, responseBytesMax - count * RECORD_BYTES, ({ positions }) => positions.length);
   for (const [at, { partition, positions, outcome }] of parts.entries()) {
     positions.forEach((position, n) => {
@@ -44,7 +44,7 @@ export function answerByPartition(parts: readonly AnsweredPart[], count: number)
   const partitions: number[] = parts.length === 1 ? [] : new Array(count);
   if (parts.length > 1) for (const { partition, positions } of parts) for (const position of positions) partitions[position] = partition;
   const errors = errorsOf(parts, responseBytesMax - parts.length * PART_BYTES - partitions.length * PARTITION_BYTES, () => 1);
-  const messages = parts.map(({ partition, positions, outcome }, at): Init<AppendedPart> => {
+  const messages = parts.map(({ partition, positions, outcome }, at): Init<AppendedPartMessage> => {
     const recordCount = positions.length;
     if (outcome instanceof QuireError) return { partition, baseOffset: -1, recordCount, error: errors[at]?.first ?? null };
     return { partition, baseOffset: outcome.baseOffset, recordCount, replicasOnDisk: outcome.replicasOnDisk, duplicates: outcome.duplicates };

@@ -7,7 +7,7 @@ import { answerOf } from "../server/listener/grpc/answer-of.js";
 import * as routing from "../server/routing/append.js";
 import { checkRecords, encodeBatches, sizeLimitsFor } from "../server/routing/encode-batch.js";
 import { producerIdRefusal } from "../server/security/producer-id-refusal.js";
-import type { AppendRecord, AppendRequest, AppendResponse } from "../wire/messages/data-messages.js";
+import type { AppendRecordMessage, AppendRequest, AppendResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import { type AnsweredPart, answerByPartition, answerByRecord } from "./append-answer.js";
 import type { Edge } from "./edge.js";
@@ -18,7 +18,7 @@ interface ParsedAppend {
   readonly topicId: string | undefined;
   readonly acks: AcksName;
   readonly partition: number | undefined;
-  readonly records: readonly AppendRecord[];
+  readonly records: readonly AppendRecordMessage[];
   /** The producer id is 0 if the producer is not idempotent. */
   readonly producer: Pick<OfferedBatch, "producerId" | "producerEpoch" | "baseSequence">;
   readonly isTransactional: boolean;

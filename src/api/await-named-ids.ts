@@ -3,7 +3,7 @@ import type { CallContext } from "../base/call-context.js";
 import type { CallStep } from "../server/listener/grpc/active-call.js";
 import { awaitIds } from "../server/routing/issued-ids.js";
 import type { Routing } from "../server/routing/routing.js";
-import type { ProgressMessage } from "../wire/messages/transaction-messages.js";
+import type { ProgressMessage } from "../wire/generated/messages.js";
 import { queueOfToken } from "./queues/job-token.js";
 
 /** The ids in a request or in a message of a stream. Their fields are not checked yet. */

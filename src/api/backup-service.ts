@@ -8,7 +8,7 @@ import { decodeDetails } from "../core/broker/backup/details/details-page.js";
 import type { CopyTarget } from "../core/broker/copies/copies-port.js";
 import type { FinishedJobs } from "../core/broker/queues/state/queue-steps.js";
 import * as commits from "../server/routing/transactions/pause-commits.js";
-import type * as messages from "../wire/messages/backup-messages.js";
+import type * as messages from "../wire/generated/messages.js";
 import type { Empty, Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { parseDeadLetter } from "./parse-dead-letter.js";
@@ -93,7 +93,7 @@ function parseGroups(groups: readonly string[]): string[] {
   return groups.map((group, at) => queueGroupName(group, `groups[${at}]`));
 }
 
-export const parsePartition = ({ topic, topicId, partition }: messages.BackupPartition, field: string): CopyTarget => ({
+export const parsePartition = ({ topic, topicId, partition }: messages.BackupPartitionMessage, field: string): CopyTarget => ({
   topic: topicName(topic, `${field}.topic`),
   topicId,
   partition: partitionNumber(partition, `${field}.partition`),

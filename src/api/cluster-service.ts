@@ -7,7 +7,7 @@ import type {
   GetMetadataResponse,
   WatchMetadataRequest,
   WatchMetadataResponse,
-} from "../wire/messages/admin-messages.js";
+} from "../wire/generated/messages.js";
 import type { Empty, Init } from "../wire/messages/messages.js";
 import { describeCluster } from "./describe-cluster.js";
 import type { Edge } from "./edge.js";

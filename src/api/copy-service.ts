@@ -7,7 +7,7 @@ import { batchEnd, copyLimits, type QueuePosition } from "../base/records/copied
 import { metadataNotRead } from "../base/refusals.js";
 import type { CopyTarget, CopyWrite } from "../core/broker/copies/copies-port.js";
 import * as routing from "../server/routing/copies.js";
-import type { ReadCopyRequest, ReadCopyResponse, WriteCopyRequest, WriteCopyResponse } from "../wire/messages/copy-messages.js";
+import type { ReadCopyRequest, ReadCopyResponse, WriteCopyRequest, WriteCopyResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { parseDeadLetter } from "./parse-dead-letter.js";

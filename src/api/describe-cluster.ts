@@ -10,12 +10,12 @@ import type { Completeness } from "../core/cluster/completeness-survey.js";
 import { machineOf } from "../core/cluster/failure-domains.js";
 import type { ClusterView, TopicInfo } from "../core/cluster/view.js";
 import type {
-  BrokerDescription,
+  BrokerDescriptionMessage,
   DescribeClusterResponse,
   IncompleteReplicaMessage,
   PartitionMessage,
   ReplicaStateMessage,
-} from "../wire/messages/admin-messages.js";
+} from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import { partitionMetadata } from "./metadata-messages.js";
 
@@ -40,7 +40,7 @@ export function describeCluster(view: ClusterView, { incomplete, remainingMs }: 
     clusterId: view.clusterId,
     controllerNodeId: view.controller ?? 0,
     brokers: view.brokers().map(
-      ({ nodeId, address, peerAddress, listeners = {}, rack, incarnation, state, ...broker }): Init<BrokerDescription> => ({
+      ({ nodeId, address, peerAddress, listeners = {}, rack, incarnation, state, ...broker }): Init<BrokerDescriptionMessage> => ({
         nodeId,
         address,
         peerAddress,
@@ -73,7 +73,9 @@ export function describeCluster(view: ClusterView, { incomplete, remainingMs }: 
 }
 
 /** Summarizes the incomplete replicas of one broker. Leaves out the numbers of missing records and bytes if they are unknown for any of these replicas. */
-function missingOf(incomplete: readonly IncompleteReplica[]): Pick<BrokerDescription, "incompleteReplicas" | "missingRecords" | "missingBytes" | "conditions"> {
+function missingOf(
+  incomplete: readonly IncompleteReplica[],
+): Pick<BrokerDescriptionMessage, "incompleteReplicas" | "missingRecords" | "missingBytes" | "conditions"> {
   const amounts = incomplete.flatMap(({ missing }) => missing ?? []);
   const sum = (part: keyof Amount): number => amounts.reduce((total, amount) => total + amount[part], 0);
   const isKnown = amounts.length === incomplete.length;

@@ -3,7 +3,7 @@ import { MIB } from "../base/limits.js";
 import { describeKafkaGroup } from "../protocols/kafka/service/kafka-group-admin.js";
 import * as routing from "../server/routing/describe-group.js";
 import { checkReady } from "../server/routing/topics.js";
-import type { DescribeGroupRequest, DescribeGroupResponse, GroupMemberMessage, GroupPartitionMessage } from "../wire/messages/group-messages.js";
+import type { DescribeGroupRequest, DescribeGroupResponse, GroupMemberMessage, GroupPartitionMessage } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import { statusBytes } from "../wire/status.js";
 import type { Edge } from "./edge.js";

@@ -4,7 +4,7 @@ import { limits, MIB } from "../base/limits.js";
 import type { FetchRequest as LocalFetchRequest } from "../core/broker/data-plane-port.js";
 import * as routing from "../server/routing/fetch.js";
 import { listOffsets as listEach, type OffsetQuery } from "../server/routing/list-offsets.js";
-import type { ListOffsetsRequest, ListOffsetsResponse } from "../wire/messages/data-messages.js";
+import type { ListOffsetsRequest, ListOffsetsResponse } from "../wire/generated/messages.js";
 import type { FetchRequest, FetchResponse, Init } from "../wire/messages/messages.js";
 import { type Edge, leaderMessage } from "./edge.js";
 import { listedOffsetMessage } from "./offset-messages.js";

@@ -14,7 +14,7 @@ import { topicsOf, visibleSummary } from "../server/routing/describe-group.js";
 import { summarizeGroups } from "../server/routing/list-groups.js";
 import { type ResetResult, resetOffsets as resetEach } from "../server/routing/reset-offsets.js";
 import { checkReady } from "../server/routing/topics.js";
-import type { DeleteGroupRequest, ListGroupsRequest, ListGroupsResponse, ResetOffsetsRequest, ResetOffsetsResponse } from "../wire/messages/group-messages.js";
+import type { DeleteGroupRequest, ListGroupsRequest, ListGroupsResponse, ResetOffsetsRequest, ResetOffsetsResponse } from "../wire/generated/messages.js";
 import type { Empty, Init } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
 import { type Edge, partRefused } from "./edge.js";

@@ -13,7 +13,7 @@ import {
   type GroupSummary,
   lastPlace,
 } from "../server/routing/describe-group.js";
-import type { DescribeGroupResponse, GroupPartitionMessage, GroupSummaryMessage } from "../wire/messages/group-messages.js";
+import type { DescribeGroupResponse, GroupPartitionMessage, GroupSummaryMessage } from "../wire/generated/messages.js";
 import { AssignmentStrategyCode, GroupStateCode } from "../wire/messages/group-messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";

@@ -2,7 +2,7 @@ import type { CallContext } from "../base/call-context.js";
 import { limits } from "../base/limits.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-offsets/group-offsets-port.js";
 import * as routing from "../server/routing/group-offsets.js";
-import type { CommitOffsetsRequest, CommitOffsetsResponse, FetchOffsetsRequest, FetchOffsetsResponse } from "../wire/messages/group-messages.js";
+import type { CommitOffsetsRequest, CommitOffsetsResponse, FetchOffsetsRequest, FetchOffsetsResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { commitResultMessage, groupOffsetMessage } from "./offset-messages.js";

@@ -23,8 +23,8 @@ import type { PeerRequest } from "../server/routing/queues/peer-requests.js";
 import type { RemoteBroker } from "../server/routing/remote-broker.js";
 import type { TopicDescription } from "../server/routing/topics.js";
 import type { TransactionPeerRequest } from "../server/routing/transactions/peer-requests.js";
+import type { AppendRecordMessage, AppendResponse } from "../wire/generated/messages.js";
 import { connectionFrom } from "../wire/messages/connection-messages.js";
-import type { AppendRecord, AppendResponse } from "../wire/messages/data-messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { UnaryMethod } from "../wire/method.js";
 import {
@@ -234,7 +234,7 @@ export class GrpcRemoteBroker implements RemoteBroker {
 }
 
 /** The generated encoder also writes zeros and empty texts. They could make the forwarded request exceed the size limit that the client's request has met. */
-function withoutDefaultOptions(record: PlainRecord): Init<AppendRecord> {
+function withoutDefaultOptions(record: PlainRecord): Init<AppendRecordMessage> {
   if (record.job == null) return record;
   return { ...record, job: Object.fromEntries(Object.entries(record.job).filter(([, value]) => value !== 0 && value !== "")) };
 }

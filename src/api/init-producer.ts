@@ -3,7 +3,7 @@ import { limits } from "../base/limits.js";
 import type { ProducerInfo } from "../core/cluster/view.js";
 import type { ProducerIds } from "../server/routing/producer-ids.js";
 import type { ProducerIdRate } from "../server/security/quotas/producer-id-rate.js";
-import type { InitProducerRequest } from "../wire/messages/data-messages.js";
+import type { InitProducerRequest } from "../wire/generated/messages.js";
 import { integerOr, producerName, refuseField } from "./validate.js";
 
 /** A named producer counts as this many ids, because each instance needs an entry in the log of the cluster metadata. */

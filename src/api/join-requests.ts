@@ -5,7 +5,8 @@ import type { Position } from "../core/broker/data-plane-port.js";
 import type { Owned } from "../core/broker/groups/member-session.js";
 import type { AssignmentStrategy, GroupSubscription } from "../core/cluster/group-info.js";
 import type { GroupEntry } from "../server/routing/enter-group.js";
-import { AssignmentStrategyCode, type JoinEnter, type OwnedPartitionMessage } from "../wire/messages/group-messages.js";
+import type { JoinRequestEnter, OwnedPartitionMessage } from "../wire/generated/messages.js";
+import { AssignmentStrategyCode } from "../wire/messages/group-messages.js";
 import type { PositionMessage } from "../wire/messages/messages.js";
 import { count, filterField, groupName, integer, integerOr, memberIdField, partitionNumber, positionField, refuseField, topicName } from "./validate.js";
 
@@ -15,7 +16,7 @@ const HOLDING_MAX = 20_000;
 const PATTERN = /^[A-Za-z0-9._*-]+$/;
 
 /** @throws QuireError INVALID_FIELD, INVALID_NAME, FEATURE_LEVEL_UNSUPPORTED */
-export function parseEnter(enter: JoinEnter, featureLevel: number): GroupEntry {
+export function parseEnter(enter: JoinRequestEnter, featureLevel: number): GroupEntry {
   const group = groupName(enter.group, "enter.group");
   const memberId = memberIdField(enter.memberId, "enter.member_id");
   const instanceId = enter.instanceId === "" ? "" : memberIdField(enter.instanceId, "enter.instance_id");
@@ -52,7 +53,7 @@ function parseBegin(begin: PositionMessage | null): Position | undefined {
 }
 
 /** Returns the topics sorted, so that equal subscriptions compare as equal. */
-function parseSubscription({ topics, pattern }: JoinEnter): GroupSubscription {
+function parseSubscription({ topics, pattern }: JoinRequestEnter): GroupSubscription {
   if (topics.length > 0 && pattern !== "") refuseField("enter.pattern", "is set together with topics", "subscribe by names or by a pattern, not by both");
   if (pattern !== "") {
     if (pattern.length > limits.topicNameLength) refuseField("enter.pattern", `has ${pattern.length} characters`, `the limit is ${limits.topicNameLength}`);

@@ -8,7 +8,7 @@ import type { MemberStream, Owned } from "../core/broker/groups/member-session.j
 import type { BidiHandler, BidiStream } from "../server/listener/grpc/server-stream.js";
 import { type GroupEntry, prepareEntry, replicaSetsOf } from "../server/routing/enter-group.js";
 import type { StartOffsets } from "../server/routing/start-offsets.js";
-import type { JoinEnter, JoinRequest, JoinResponse } from "../wire/messages/group-messages.js";
+import type { JoinRequest, JoinRequestEnter, JoinResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { strategyCode } from "./group-messages.js";
@@ -102,7 +102,7 @@ export class JoinStream implements BidiHandler<JoinRequest>, MemberStream {
     }
   }
 
-  #enter(enter: JoinEnter): void {
+  #enter(enter: JoinRequestEnter): void {
     if (this.#membership !== undefined) throw enteredTwice();
     const entry = parseEnter(enter, this.#edge.view.featureLevel);
     this.#isFiltered = entry.filter != null;

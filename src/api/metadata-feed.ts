@@ -2,7 +2,7 @@ import type { ReplicaSetId } from "../base/ids.js";
 import type { Clock, Timer } from "../base/ports.js";
 import { isInternalTopic } from "../base/topics/coordinator-topic.js";
 import type { ClusterView, ViewChange } from "../core/cluster/view.js";
-import type { WatchMetadataResponse } from "../wire/messages/admin-messages.js";
+import type { WatchMetadataResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import { brokerMetadata, type MetadataParts, metadataDelta } from "./metadata-messages.js";
 import { allTopics, type TopicPage, topicPage } from "./metadata-pages.js";

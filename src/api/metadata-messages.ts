@@ -2,23 +2,23 @@
 import { limits } from "../base/limits.js";
 import type { ClusterView, PartitionInfo, TopicInfo } from "../core/cluster/view.js";
 import type {
-  BrokerMetadata,
-  ClientLimits,
+  BrokerMetadataMessage,
+  ClientLimitsMessage,
   MetadataMessage,
   PartitionMessage,
-  PartitionMetadata,
-  TopicMetadata,
-  TopicPartitionsMetadata,
+  PartitionMetadataMessage,
+  TopicMetadataMessage,
   WatchMetadataResponse,
-} from "../wire/messages/admin-messages.js";
+  WatchMetadataResponseTopicPartitions,
+} from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { EdgeLimits } from "./edge.js";
 import { bytesOfTopic, type TopicPage } from "./metadata-pages.js";
 
-export const brokerMetadata = (view: ClusterView): BrokerMetadata[] =>
+export const brokerMetadata = (view: ClusterView): BrokerMetadataMessage[] =>
   view.brokers().map(({ nodeId, address, rack }) => ({ nodeId, address, rack, alive: view.isAlive(nodeId) }));
 
-export const topicMetadata = (view: ClusterView, topic: TopicInfo): TopicMetadata => ({
+export const topicMetadata = (view: ClusterView, topic: TopicInfo): TopicMetadataMessage => ({
   name: topic.name,
   topicId: topic.topicId,
   partitions: topic.assignments.map((partition) => partitionMetadata(view, partition)),
@@ -26,7 +26,7 @@ export const topicMetadata = (view: ClusterView, topic: TopicInfo): TopicMetadat
   ...(topic.settings.recordBytesMax !== undefined && { recordBytesMax: topic.settings.recordBytesMax }),
 });
 
-export const partitionMetadata = (view: ClusterView, partition: PartitionInfo): PartitionMetadata & Init<PartitionMessage> => {
+export const partitionMetadata = (view: ClusterView, partition: PartitionInfo): PartitionMetadataMessage & Init<PartitionMessage> => {
   const leader = view.leader(partition.replicaSetId);
   return {
     partition: partition.partition,
@@ -70,9 +70,9 @@ export function bytesOfParts(view: ClusterView, { topics, leaders }: Omit<Metada
 
 /** Returns a message with the present state of `parts`, and the maximum size of the topics and partitions in this message. */
 export function metadataDelta(view: ClusterView, parts: MetadataParts): { message: Init<WatchMetadataResponse>; bytes: number } {
-  const topics: TopicMetadata[] = [];
+  const topics: TopicMetadataMessage[] = [];
   const deletedTopics: string[] = [];
-  const partitions: TopicPartitionsMetadata[] = [];
+  const partitions: WatchMetadataResponseTopicPartitions[] = [];
   for (const name of parts.topics) {
     const topic = view.topic(name);
     if (topic === undefined) deletedTopics.push(name);
@@ -89,4 +89,8 @@ export function metadataDelta(view: ClusterView, parts: MetadataParts): { messag
   return { message: { change: "delta", delta }, bytes: bytesOfParts(view, parts) };
 }
 
-const clientLimits = ({ recordBytesMax, batchBytesMax }: EdgeLimits): ClientLimits => ({ recordBytesMax, batchBytesMax, requestBytesMax: limits.requestBytes });
+const clientLimits = ({ recordBytesMax, batchBytesMax }: EdgeLimits): ClientLimitsMessage => ({
+  recordBytesMax,
+  batchBytesMax,
+  requestBytesMax: limits.requestBytes,
+});

@@ -1,7 +1,7 @@
 import { maySee } from "../base/call-context.js";
 import { limits, MIB } from "../base/limits.js";
 import type { ServerStream, StreamHandler } from "../server/listener/grpc/server-stream.js";
-import type { WatchMetadataResponse } from "../wire/messages/admin-messages.js";
+import type { WatchMetadataResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import type { MetadataChange, MetadataFeed, SharedMessage } from "./metadata-feed.js";

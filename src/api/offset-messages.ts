@@ -7,8 +7,13 @@ import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-of
 import type { PartitionLeader, TopicPartition } from "../core/cluster/view.js";
 import type { CommitResult, GroupOffset } from "../server/routing/group-offsets.js";
 import type { ListedOffset } from "../server/routing/list-offsets.js";
-import type { OffsetAnswer } from "../wire/messages/data-messages.js";
-import type { CommitAnswer, CommitOffsetsRequest, FetchOffsetsRequest, OffsetFetchAnswer } from "../wire/messages/group-messages.js";
+import type {
+  CommitAnswerMessage,
+  CommitOffsetsRequest,
+  FetchOffsetsRequest,
+  OffsetAnswerMessage,
+  OffsetFetchAnswerMessage,
+} from "../wire/generated/messages.js";
 import { type Init, NamedPosition, type PartitionLeaderMessage, type PositionMessage } from "../wire/messages/messages.js";
 import { fromStatus } from "../wire/status.js";
 import { type Edge, leaderMessage, refused } from "./edge.js";
@@ -33,12 +38,12 @@ export const leaderFrom = (message: PartitionLeaderMessage | null): PartitionLea
   term: term(message?.term ?? 0),
 });
 
-export const listedOffsetMessage = (edge: Edge, outcome: ListedOffset | QuireError, at: TopicPartition | undefined): Init<OffsetAnswer> =>
+export const listedOffsetMessage = (edge: Edge, outcome: ListedOffset | QuireError, at: TopicPartition | undefined): Init<OffsetAnswerMessage> =>
   outcome instanceof QuireError
     ? { offset: 0, ...refused(edge, outcome, at) }
     : { offset: outcome.offset, timestampMs: outcome.timestampMs, leader: leaderMessage(edge.view, outcome.leader, at), error: null };
 
-export const listedOffsetFrom = (answer: OffsetAnswer): ListedOffset | QuireError =>
+export const listedOffsetFrom = (answer: OffsetAnswerMessage): ListedOffset | QuireError =>
   answer.error === null ? { offset: offset(answer.offset), timestampMs: answer.timestampMs, leader: leaderFrom(answer.leader) } : fromStatus(answer.error);
 
 export function commitOffsetsMessage(commits: readonly OffsetCommit[]): CommitOffsetsRequest {
@@ -50,12 +55,12 @@ export function commitOffsetsMessage(commits: readonly OffsetCommit[]): CommitOf
   };
 }
 
-export const commitResultMessage = (edge: Edge, outcome: CommitResult | QuireError, at: TopicPartition | undefined): Init<CommitAnswer> =>
+export const commitResultMessage = (edge: Edge, outcome: CommitResult | QuireError, at: TopicPartition | undefined): Init<CommitAnswerMessage> =>
   outcome instanceof QuireError
     ? { offset: 0, ...refused(edge, outcome, at) }
     : { offset: outcome.offset, leader: leaderMessage(edge.view, outcome.leader, at), error: null };
 
-export const commitResultFrom = (answer: CommitAnswer): CommitResult | QuireError =>
+export const commitResultFrom = (answer: CommitAnswerMessage): CommitResult | QuireError =>
   answer.error === null ? { offset: offset(answer.offset), leader: leaderFrom(answer.leader) } : fromStatus(answer.error);
 
 export function fetchOffsetsMessage(queries: readonly CommittedOffsetQuery[]): FetchOffsetsRequest {
@@ -66,13 +71,13 @@ export function fetchOffsetsMessage(queries: readonly CommittedOffsetQuery[]): F
   };
 }
 
-export function groupOffsetMessage(edge: Edge, outcome: GroupOffset | QuireError, at: TopicPartition | undefined): Init<OffsetFetchAnswer> {
+export function groupOffsetMessage(edge: Edge, outcome: GroupOffset | QuireError, at: TopicPartition | undefined): Init<OffsetFetchAnswerMessage> {
   if (outcome instanceof QuireError) return refused(edge, outcome, at);
   const { readableOffset, leader, ...rest } = outcome;
   return { ...rest, highWatermark: readableOffset, leader: leaderMessage(edge.view, leader, at), error: null };
 }
 
-export function groupOffsetFrom(answer: OffsetFetchAnswer): GroupOffset | QuireError {
+export function groupOffsetFrom(answer: OffsetFetchAnswerMessage): GroupOffset | QuireError {
   if (answer.error !== null) return fromStatus(answer.error);
   return {
     offset: answer.offset === undefined ? undefined : offset(answer.offset),

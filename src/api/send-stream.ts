@@ -3,7 +3,7 @@ import { MIB, writeLimits } from "../base/limits.js";
 import type { BidiHandler, BidiStream } from "../server/listener/grpc/server-stream.js";
 import { WriteChain } from "../server/routing/streams/write/write-chain.js";
 import { type WrittenPart, write, writeBacklog } from "../server/routing/streams/write.js";
-import type { SendRequest, SendResponse } from "../wire/messages/data-messages.js";
+import type { SendRequest, SendResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import { statusBytes, toStatus } from "../wire/status.js";
 import { answerByRecord } from "./append-answer.js";

@@ -7,17 +7,17 @@ import type { GroupProgress, StalledAt } from "../server/statistics/group-progre
 import { type Problem, severities } from "../server/statistics/problems/problem.js";
 import type { QueueProgress } from "../server/statistics/queue-progress.js";
 import type { BrokerState, TopicState } from "../server/statistics/snapshot.js";
+import type {
+  BrokerStatisticsMessage,
+  GroupStatisticsMessage,
+  PartitionStatisticsMessage,
+  ProblemMessage,
+  QueueStatisticsMessage,
+  StalledPartitionMessage,
+  TopicStatisticsMessage,
+} from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
-import {
-  type BrokerStatisticsMessage,
-  type GroupStatisticsMessage,
-  type PartitionStatisticsMessage,
-  type ProblemMessage,
-  ProblemSeverityCode,
-  type QueueStatisticsMessage,
-  type StalledPartitionMessage,
-  type TopicStatisticsMessage,
-} from "../wire/messages/statistics-messages.js";
+import { ProblemSeverityCode } from "../wire/messages/statistics-messages.js";
 import type { Edge } from "./edge.js";
 
 const TOPIC_NAMES_MAX = 100;

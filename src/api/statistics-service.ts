@@ -9,7 +9,6 @@ import { brokerSubject, clusterSubject, groupSubject, queueSubject, type Subject
 import type { QueueProgress } from "../server/statistics/queue-progress.js";
 import type { TopicState } from "../server/statistics/snapshot.js";
 import type { GroupOrder, QueueOrder, TopicOrder } from "../server/statistics/sorted-states.js";
-import type { Empty, Init } from "../wire/messages/messages.js";
 import type {
   GetClusterStatisticsResponse,
   GetHistoryRequest,
@@ -23,7 +22,8 @@ import type {
   ListQueueStatisticsResponse,
   ListTopicStatisticsRequest,
   ListTopicStatisticsResponse,
-} from "../wire/messages/statistics-messages.js";
+} from "../wire/generated/messages.js";
+import type { Empty, Init } from "../wire/messages/messages.js";
 import type { Edge } from "./edge.js";
 import { ListPage } from "./list-page.js";
 import { brokerMessage, groupMessage, listedTopics, partitionMessage, problemMessage, queueMessage, topicMessage } from "./statistics-messages.js";

@@ -5,17 +5,8 @@ import { nodeId, term } from "../base/ids.js";
 import { compactionOf } from "../base/topics/cleanup.js";
 import type { TopicChange, TopicRequest, TopicSettings } from "../core/cluster/view.js";
 import type { TopicDescription } from "../server/routing/topics.js";
-import {
-  type CreateTopicRequest,
-  cleanupFrom,
-  cleanupNumber,
-  FlushMode,
-  type TopicMessage,
-  type TopicSettingsMessage,
-  timestampTypeFrom,
-  timestampTypeNumber,
-  type UpdateTopicRequest,
-} from "../wire/messages/admin-messages.js";
+import type { CreateTopicRequest, TopicMessage, TopicSettingsMessage, UpdateTopicRequest } from "../wire/generated/messages.js";
+import { cleanupFrom, cleanupNumber, FlushMode, timestampTypeFrom, timestampTypeNumber } from "../wire/messages/admin-messages.js";
 import type { Init } from "../wire/messages/messages.js";
 
 export type NumericSetting = Exclude<keyof TopicSettings, "flush" | "cleanup" | "tiered" | "timestampType" | "kafkaConfigs">;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { writeCopy } from "../../src/api/copy-service.js";
 import type { Edge } from "../../src/api/edge.js";
 import type { CallContext } from "../../src/base/call-context.js";
-import type { WriteCopyRequest } from "../../src/wire/messages/copy-messages.js";
+import type { WriteCopyRequest } from "../../src/wire/generated/messages.js";
 import type { Init } from "../../src/wire/messages/messages.js";
 import { copyService } from "../../src/wire/services.js";
 

@@ -3,9 +3,14 @@
  */
 import * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../../src/base/errors.js";
-import type { MetadataMessage, TopicMessage, WatchMetadataResponse } from "../../src/wire/messages/admin-messages.js";
-import type { OffsetAnswer } from "../../src/wire/messages/data-messages.js";
-import type { ListGroupsRequest, ResetOffsetsRequest } from "../../src/wire/messages/group-messages.js";
+import type {
+  ListGroupsRequest,
+  MetadataMessage,
+  OffsetAnswerMessage,
+  ResetOffsetsRequest,
+  TopicMessage,
+  WatchMetadataResponse,
+} from "../../src/wire/generated/messages.js";
 import type { Init, ProduceBatch, ProduceResponse, ProduceResult, RecordBatch, StatusMessage } from "../../src/wire/messages/messages.js";
 import type { Handlers } from "../../src/wire/method.js";
 import { adminService, clusterService, fetchService, groupService, produceService, statisticsService } from "../../src/wire/services.js";
@@ -256,7 +261,7 @@ class FakeBroker implements FakeNode {
   readonly #listOffsets: Handlers<typeof fetchService>["ListOffsets"] = (call, callback) => {
     const fault = this.cluster.onListOffsets();
     if (fault === "silent") return;
-    const answers = call.request.queries.map(({ topic, partition, position }): Init<OffsetAnswer> => {
+    const answers = call.request.queries.map(({ topic, partition, position }): Init<OffsetAnswerMessage> => {
       if (fault !== undefined) return { error: toStatus(fault) };
       try {
         const log = this.cluster.partition(topic, partition);

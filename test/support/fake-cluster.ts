@@ -1,7 +1,7 @@
 /** The shared state of fake brokers: topics with their records and leaders, and the faults that a test wants. */
 import { QuireError } from "../../src/base/errors.js";
 import { RecordsCursor } from "../../src/wire/codecs/records-codec.js";
-import type { BrokerMetadata, MetadataMessage, TopicMetadata } from "../../src/wire/messages/admin-messages.js";
+import type { BrokerMetadataMessage, MetadataMessage, TopicMetadataMessage } from "../../src/wire/generated/messages.js";
 import { NamedPosition, type PartitionLeaderMessage, type PositionMessage, type ProduceBatch, type RecordBatch } from "../../src/wire/messages/messages.js";
 import { FakeGroups } from "./fake-groups.js";
 import { FakeStatistics } from "./fake-statistics.js";
@@ -230,12 +230,12 @@ export class FakeCluster {
   }
 
   metadata(nodeId: number): MetadataMessage {
-    const brokers: BrokerMetadata[] = this.brokers.map((broker) => ({ nodeId: broker.nodeId, address: broker.address, rack: "", alive: true }));
+    const brokers: BrokerMetadataMessage[] = this.brokers.map((broker) => ({ nodeId: broker.nodeId, address: broker.address, rack: "", alive: true }));
     const topics = [...this.topics.keys()].map((name) => this.topicMetadata(name));
     return { clusterId: "fake", controllerNodeId: 1, brokers, topics, limits: null, answeredByNodeId: nodeId, moreTopics: false, featureLevel: 0 };
   }
 
-  topicMetadata(name: string): TopicMetadata {
+  topicMetadata(name: string): TopicMetadataMessage {
     const topic = this.topics.get(name);
     const partitions = (topic?.partitions ?? []).map(({ leader, term }, partition) => ({ partition, leaderNodeId: leader, term, replicaNodeIds: [1, 2, 3] }));
     return { name, topicId: topic?.topicId ?? "", partitions, batchBytesMax: topic?.batchBytesMax ?? 0 };

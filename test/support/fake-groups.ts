@@ -3,24 +3,23 @@
  * are kept in a map.
  */
 import { QuireError } from "../../src/base/errors.js";
-import {
-  AssignmentStrategyCode,
-  type CommitAnswer,
-  type CommitOffsetsRequest,
-  type DescribeGroupResponse,
-  type FetchOffsetsRequest,
-  GroupStateCode,
-  type GroupSummaryMessage,
-  type JoinEnter,
-  type JoinRequest,
-  type ListGroupsRequest,
-  type ListGroupsResponse,
-  type OffsetFetchAnswer,
-  type OwnedPartitionMessage,
-  type ResetAnswer,
-  type ResetOffsetsRequest,
-  type ResetOffsetsResponse,
-} from "../../src/wire/messages/group-messages.js";
+import type {
+  CommitAnswerMessage,
+  CommitOffsetsRequest,
+  DescribeGroupResponse,
+  FetchOffsetsRequest,
+  GroupSummaryMessage,
+  JoinRequest,
+  JoinRequestEnter,
+  ListGroupsRequest,
+  ListGroupsResponse,
+  OffsetFetchAnswerMessage,
+  OwnedPartitionMessage,
+  ResetAnswerMessage,
+  ResetOffsetsRequest,
+  ResetOffsetsResponse,
+} from "../../src/wire/generated/messages.js";
+import { AssignmentStrategyCode, GroupStateCode } from "../../src/wire/messages/group-messages.js";
 import type { Init } from "../../src/wire/messages/messages.js";
 import type { Handlers } from "../../src/wire/method.js";
 import type { groupService } from "../../src/wire/services.js";
@@ -30,7 +29,7 @@ import type { FakeCluster, FakeNode } from "./fake-cluster.js";
 type JoinCall = Parameters<Handlers<typeof groupService>["Join"]>[0];
 
 interface FakeMember {
-  readonly enter: JoinEnter;
+  readonly enter: JoinRequestEnter;
   /** Undefined after the connection broke. The member is removed at the end of its session timeout. */
   call: JoinCall | undefined;
   /** The partitions that the member has reported as its own. */
@@ -67,7 +66,7 @@ export class FakeGroups {
   readonly #groups = new Map<string, FakeGroup>();
   readonly commits: ReceivedCommit[] = [];
   /** All requests to join a group. */
-  readonly entered: JoinEnter[] = [];
+  readonly entered: JoinRequestEnter[] = [];
   /** The number of requests to commit offsets. */
   requests = 0;
   /** Records per second, for the descriptions of groups. */
@@ -79,7 +78,7 @@ export class FakeGroups {
   /** Returns an error to refuse a commit. May delay the answer. */
   onCommit: (commit: ReceivedCommit) => QuireError | undefined | Promise<QuireError | undefined> = () => undefined;
   /** Returns an error to refuse a member. */
-  onEnter: (enter: JoinEnter) => QuireError | undefined = () => undefined;
+  onEnter: (enter: JoinRequestEnter) => QuireError | undefined = () => undefined;
   #generation = 0;
 
   constructor(cluster: FakeCluster) {
@@ -151,9 +150,9 @@ export class FakeGroups {
     call.on("end", disconnected);
   }
 
-  async commit(node: FakeNode, { group: name, memberId, commits }: CommitOffsetsRequest): Promise<Init<CommitAnswer>[]> {
+  async commit(node: FakeNode, { group: name, memberId, commits }: CommitOffsetsRequest): Promise<Init<CommitAnswerMessage>[]> {
     this.requests += 1;
-    const answers: Init<CommitAnswer>[] = [];
+    const answers: Init<CommitAnswerMessage>[] = [];
     for (const { topic, partition, generation, offset } of commits) {
       const place = `${topic}/${partition}`;
       const received: ReceivedCommit = { nodeId: node.nodeId, memberId, partition: place, generation, offset };
@@ -171,7 +170,7 @@ export class FakeGroups {
     return answers;
   }
 
-  fetch({ group: name, memberId, fetches }: FetchOffsetsRequest): Init<OffsetFetchAnswer>[] {
+  fetch({ group: name, memberId, fetches }: FetchOffsetsRequest): Init<OffsetFetchAnswerMessage>[] {
     return fetches.map(({ topic, partition, generation }) => {
       const place = `${topic}/${partition}`;
       const refusal = generation === 0 ? undefined : this.#checkOwner(name, place, memberId, generation);
@@ -223,7 +222,7 @@ export class FakeGroups {
     if (members.size > 0) throw new QuireError("GROUP_NOT_EMPTY", `group ${name} has ${members.size} members`);
     const answers = topics.flatMap(({ topic, partitions }) => {
       const all = (this.#cluster.topics.get(topic)?.partitions ?? []).map((_, partition) => partition);
-      return (partitions.length === 0 ? all : partitions).map((partition): Init<ResetAnswer> => {
+      return (partitions.length === 0 ? all : partitions).map((partition): Init<ResetAnswerMessage> => {
         try {
           const before = offsets.get(`${topic}/${partition}`);
           const offset = this.#cluster.offsetAt(topic, partition, position);
@@ -264,7 +263,7 @@ export class FakeGroups {
     return new QuireError("PARTITION_NOT_OWNED", `${place} is not ${memberId}'s`);
   }
 
-  #enter(enter: JoinEnter, call: JoinCall): void {
+  #enter(enter: JoinRequestEnter, call: JoinCall): void {
     this.entered.push(enter);
     const { members } = this.group(enter.group);
     const begun = enter.begin !== null && this.setsStartOffsets;
@@ -294,7 +293,7 @@ export class FakeGroups {
     this.rebalance(enter.group);
   }
 
-  #setStartOffsets({ group: name, topics, begin }: JoinEnter): void {
+  #setStartOffsets({ group: name, topics, begin }: JoinRequestEnter): void {
     const { startedTopics: begun, offsets } = this.group(name);
     for (const topic of topics.filter((topic) => !begun.has(topic))) {
       begun.add(topic);

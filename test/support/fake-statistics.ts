@@ -1,4 +1,3 @@
-import type { Init } from "../../src/wire/messages/messages.js";
 import type {
   GetClusterStatisticsResponse,
   GroupStatisticsMessage,
@@ -6,7 +5,8 @@ import type {
   ListTopicStatisticsRequest,
   QueueStatisticsMessage,
   TopicStatisticsMessage,
-} from "../../src/wire/messages/statistics-messages.js";
+} from "../../src/wire/generated/messages.js";
+import type { Init } from "../../src/wire/messages/messages.js";
 import type { Handlers } from "../../src/wire/method.js";
 import type { statisticsService } from "../../src/wire/services.js";
 import { answerUnary } from "./answer-unary.js";

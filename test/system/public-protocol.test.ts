@@ -6,7 +6,7 @@ import { loadSync } from "@grpc/proto-loader";
 import { protoPath as healthProtoPath } from "grpc-health-check";
 import { copyLimits } from "../../src/base/records/copied-batch.js";
 import { type CompressionName, text } from "../../src/client/index.js";
-import type { WriteCopyRequest } from "../../src/wire/messages/copy-messages.js";
+import type { WriteCopyRequest } from "../../src/wire/generated/messages.js";
 import type { Init } from "../../src/wire/messages/messages.js";
 import { copyService } from "../../src/wire/services.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";

@@ -5,18 +5,10 @@ import * as grpc from "@grpc/grpc-js";
 import type { MethodDefinition } from "@grpc/proto-loader";
 import { QuireError } from "../../src/base/errors.js";
 import { callUnary, openBidi } from "../../src/wire/call.js";
+import type { FetchService } from "../../src/wire/generated/services.js";
 import { type Handlers, MalformedRequest } from "../../src/wire/method.js";
 import { refuseMalformed } from "../../src/wire/server/refuse-malformed.js";
-import {
-  adminService,
-  clusterService,
-  type FetchService,
-  fetchService,
-  groupService,
-  produceService,
-  securityService,
-  statisticsService,
-} from "../../src/wire/services.js";
+import { adminService, clusterService, fetchService, groupService, produceService, securityService, statisticsService } from "../../src/wire/services.js";
 import { fromGrpcError, toServiceError } from "../../src/wire/status.js";
 import { loadProto, publicProtoFiles } from "../support/load-proto.js";
 

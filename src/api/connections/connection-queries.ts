@@ -2,7 +2,7 @@
 import { CONNECTION_ORDERS } from "../../base/connections/connection-description.js";
 import type { ConnectionPlace, ConnectionQuery } from "../../base/connections/connection-query.js";
 import { connectionLimits, limits } from "../../base/limits.js";
-import type { ListConnectionsRequest } from "../../wire/messages/connection-messages.js";
+import type { ListConnectionsRequest } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { decodePageToken, encodePageToken } from "../page-token.js";
 import { integerOr, nodeIdField, refuseField } from "../validate.js";

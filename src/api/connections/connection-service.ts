@@ -3,12 +3,7 @@ import type { ConnectionDescription } from "../../base/connections/connection-de
 import { placeOf } from "../../base/connections/connection-query.js";
 import { limits } from "../../base/limits.js";
 import * as routing from "../../server/routing/connections.js";
-import type {
-  CloseConnectionRequest,
-  CloseConnectionResponse,
-  ListConnectionsRequest,
-  ListConnectionsResponse,
-} from "../../wire/messages/connection-messages.js";
+import type { CloseConnectionRequest, CloseConnectionResponse, ListConnectionsRequest, ListConnectionsResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
 import { fitting } from "../response-size.js";

@@ -9,9 +9,8 @@ import { limits } from "../../base/limits.js";
 import { isTopicName } from "../../base/names.js";
 import type { LocalQueues } from "../../core/broker/queues/local-queues.js";
 import type { ActiveCall } from "../../server/listener/grpc/active-call.js";
-import type { JoinRequest } from "../../wire/messages/group-messages.js";
+import type { JoinRequest, WorkRequest } from "../../wire/generated/messages.js";
 import type { SubscribeRequest, SubscribeResponse } from "../../wire/messages/messages.js";
-import type { WorkRequest } from "../../wire/messages/queue-messages.js";
 import { fetchService, groupService, queueService } from "../../wire/services.js";
 
 /** Sees the messages of a stream in both directions. */

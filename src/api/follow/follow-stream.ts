@@ -7,7 +7,8 @@ import type { ServerStream, StreamHandler } from "../../server/listener/grpc/ser
 import type { FetchedBatch } from "../../server/routing/fetch.js";
 import type { FollowedBatches } from "../../server/routing/streams/follow/feed-reader.js";
 import { followTopic } from "../../server/routing/streams/follow.js";
-import type { FollowRequest, FollowResponse } from "../../wire/messages/data-messages.js";
+import type { FollowRequest } from "../../wire/generated/messages.js";
+import type { FollowResponse } from "../../wire/messages/follow-response.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
 import type { SubscribeMemory } from "../subscribe-stream.js";

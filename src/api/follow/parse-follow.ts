@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.js";
 import type { Position } from "../../core/broker/data-plane-port.js";
 import type { TopicSelection } from "../../server/routing/streams/follow/topic-reader.js";
-import type { FollowRequest } from "../../wire/messages/data-messages.js";
+import type { FollowRequest } from "../../wire/generated/messages.js";
 import { count, filterField, offsetField, partitionNumber, positionField, refuseField, topicName } from "../validate.js";
 
 /** In the fields `offsets`, the value that stands for `FollowRequest.start`. */

@@ -1,7 +1,7 @@
 import type { Permission } from "../../base/access/access.js";
 import type { ConnectionDescription } from "../../base/connections/connection-description.js";
 import { shortened } from "../../base/shown.js";
-import type { GetHistoryRequest } from "../../wire/messages/statistics-messages.js";
+import type { GetHistoryRequest } from "../../wire/generated/messages.js";
 import { connectionService, statisticsService } from "../../wire/services.js";
 import { closeConnection, listConnections } from "../connections/connection-service.js";
 import { LOOKUP_MS, type MethodRow, unary } from "../method-row.js";

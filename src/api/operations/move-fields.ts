@@ -5,7 +5,7 @@ import { limits } from "../../base/limits.js";
 import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
 import type { MoveRequest } from "../../core/cluster/move-info.js";
 import type { MoveSelection } from "../../server/routing/operations/moves.js";
-import type { PartitionTargetMessage } from "../../wire/messages/operations-messages.js";
+import type { PartitionTargetMessage } from "../../wire/generated/messages.js";
 import { count, integer, nodeIdField, partitionNumber, refuseField, topicName } from "../validate.js";
 
 /** The replicas of the internal topic move like all others. */

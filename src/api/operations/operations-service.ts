@@ -4,19 +4,19 @@ import { type CallContext, maySee } from "../../base/call-context.js";
 import { brokerStateNumber, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
 import { limits } from "../../base/limits.js";
 import { askController } from "../../server/routing/operations/ask-controller.js";
+import type {
+  CancelMovesRequest,
+  CancelMovesResponse,
+  GetBrokerStateRequest,
+  GetBrokerStateResponse,
+  ListMovesRequest,
+  ListMovesResponse,
+  SetBrokerStateRequest,
+  StartMovesRequest,
+  ThrottleMovesRequest,
+} from "../../wire/generated/messages.js";
 import type { Empty, Init } from "../../wire/messages/messages.js";
-import {
-  type CancelMovesRequest,
-  type CancelMovesResponse,
-  type GetBrokerStateRequest,
-  type GetBrokerStateResponse,
-  type ListMovesRequest,
-  type ListMovesResponse,
-  MOVE_PHASES,
-  type SetBrokerStateRequest,
-  type StartMovesRequest,
-  type ThrottleMovesRequest,
-} from "../../wire/messages/operations-messages.js";
+import { MOVE_PHASES } from "../../wire/messages/operations-messages.js";
 import type { Edge } from "../edge.js";
 import { decodePageToken, encodePageToken } from "../page-token.js";
 import { count, integerOr, nodeIdField, refuseField } from "../validate.js";

@@ -5,8 +5,8 @@ import { describeBounds, isWithin, topicBounds } from "../../base/topics/number-
 import { askController } from "../../server/routing/operations/ask-controller.js";
 import { checkTiersEnabled } from "../../server/routing/operations/store-of.js";
 import { awaitAttached } from "../../server/routing/topics.js";
+import type * as messages from "../../wire/generated/messages.js";
 import type { Empty, Init } from "../../wire/messages/messages.js";
-import type * as messages from "../../wire/messages/operations-messages.js";
 import type { Edge } from "../edge.js";
 import { integerOr, refuseField } from "../validate.js";
 

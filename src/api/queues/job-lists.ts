@@ -6,8 +6,8 @@ import type { EndedState, EndKey, ListedJob } from "../../core/broker/queues/que
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import { listNewest } from "../../server/routing/queues/results/list-newest.js";
 import { checkResultsLevel } from "../../server/routing/queues/results/results-level.js";
+import type { ListedJobMessage, ListJobsResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import type { ListedJobMessage, ListJobsResponse } from "../../wire/messages/queue-messages.js";
 import type { Edge } from "../edge.js";
 import { decodePageToken, encodePageToken } from "../page-token.js";
 import { offsetField, refuseField } from "../validate.js";

@@ -3,8 +3,8 @@
 import { QuireError } from "../../base/errors.js";
 import type { LeaseDelivery, Verdict } from "../../core/broker/queues/queues-port.js";
 import { RecordsCursor } from "../../wire/codecs/records-codec.js";
+import type { JobMessage } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import type { JobMessage } from "../../wire/messages/queue-messages.js";
 import { jobToken } from "./job-token.js";
 
 export function jobsOf(group: number, lease: LeaseDelivery): (Init<JobMessage> & Pick<JobMessage, "token">)[] {

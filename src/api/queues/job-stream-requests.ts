@@ -3,7 +3,7 @@
 import { queueLimits, relayedWorkLimits } from "../../base/limits.js";
 import { type EncodedResults, resultBytesOf, resultLimits } from "../../base/queues/job-results.js";
 import type { LeasedOffsets, Settlement } from "../../core/broker/queues/queues-port.js";
-import type { JobResult } from "../../wire/messages/queue-messages.js";
+import type { JobResultMessage } from "../../wire/generated/messages.js";
 import { count, refuseField } from "../validate.js";
 import { parseJobToken, type TokenContent } from "./job-token.js";
 import { resultFields } from "./queue-fields.js";
@@ -16,7 +16,7 @@ export interface TokenSettlement extends Settlement {
 }
 
 /** Joins neighbouring results, because each settlement becomes a step in the log. @throws QuireError INVALID_FIELD */
-export function parseResults(results: readonly JobResult[], queueId: number): TokenSettlement[] {
+export function parseResults(results: readonly JobResultMessage[], queueId: number): TokenSettlement[] {
   count(results, "results", 0, queueLimits.jobsAtOnce);
   const settlements: TokenSettlement[] = [];
   const lastByPartition = new Map<number, TokenSettlement>();

@@ -8,8 +8,8 @@ import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-
 import { findQueue } from "../../server/routing/queues/queue-groups.js";
 import { checkRelayLevel } from "../../server/routing/streams/relay-level.js";
 import { toWork, type Work, type WorkTaker, work } from "../../server/routing/streams/work.js";
+import type { JobMessage, JobVerdictMessage, StreamJobsOpenMessage, StreamJobsRequest, StreamJobsResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import type { JobMessage, JobVerdictMessage, StreamJobsOpen, StreamJobsRequest, StreamJobsResponse } from "../../wire/messages/queue-messages.js";
 import { toStatus } from "../../wire/status.js";
 import { type Edge, partRefused } from "../edge.js";
 import { integer, memberIdField, queueGroupName, refuseField, required, topicName } from "../validate.js";
@@ -124,7 +124,7 @@ export class JobStream implements BidiHandler<StreamJobsRequest>, WorkTaker {
     this.#add(tokens.length * TOKEN_BYTES)[`${why}Tokens`].push(...tokens);
   }
 
-  async #open(open: StreamJobsOpen, first: StreamJobsRequest): Promise<void> {
+  async #open(open: StreamJobsOpenMessage, first: StreamJobsRequest): Promise<void> {
     const edge = this.#edge;
     const { session } = this.#stream;
     const [topic, name] = [topicName(open.topic, "open.topic"), queueGroupName(open.group, "open.group")];

@@ -10,8 +10,8 @@ import { allAnswered, askPartitions } from "../../server/routing/queues/peer-req
 import { toUseDeadLetterRoute } from "../../server/routing/queues/queue-authors.js";
 import * as routing from "../../server/routing/queues/queue-groups.js";
 import { checkReady } from "../../server/routing/topics.js";
+import type * as messages from "../../wire/generated/messages.js";
 import type { Empty, Init } from "../../wire/messages/messages.js";
-import type * as messages from "../../wire/messages/queue-messages.js";
 import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
 import { stepRefusal } from "../security/authorize-step.js";

@@ -7,7 +7,8 @@ import type { LeasedOffsets, Settlement } from "../../core/broker/queues/queues-
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import { catchUpWithTopic } from "../../server/routing/newest-topic.js";
 import { findQueue } from "../../server/routing/queues/queue-groups.js";
-import { type JobResult, OUTCOMES } from "../../wire/messages/queue-messages.js";
+import type { JobResultMessage } from "../../wire/generated/messages.js";
+import { OUTCOMES } from "../../wire/messages/queue-messages.js";
 import type { Edge } from "../edge.js";
 import { integer, integerOr, queueGroupName, refuseField, topicName } from "../validate.js";
 import { singleResult } from "./result-fields.js";
@@ -38,7 +39,10 @@ export function descriptionField(value: string, field: string): string {
 }
 
 /** @param field the path of the message */
-export function resultFields(result: Omit<JobResult, "token" | "result" | "stack"> & Partial<JobResult>, field: string): Omit<Settlement, keyof LeasedOffsets> {
+export function resultFields(
+  result: Omit<JobResultMessage, "token" | "result" | "stack"> & Partial<JobResultMessage>,
+  field: string,
+): Omit<Settlement, keyof LeasedOffsets> {
   const { error, progress } = result;
   const outcome = OUTCOMES[result.outcome] ?? refuseField(`${field}.outcome`, `is ${result.outcome}`, `use a value from 0 to ${OUTCOMES.length - 1}`);
   if (progress !== undefined && !(progress >= 0 && progress <= 1)) refuseField(`${field}.progress`, `is ${progress}`, "it must be from 0 to 1");

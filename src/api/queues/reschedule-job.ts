@@ -5,8 +5,8 @@ import { CLOCK_TOLERANCE_MS, checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } f
 import { jobFeaturesNotEnabled } from "../../base/refusals.js";
 import { allAnswered, askPartitions } from "../../server/routing/queues/peer-requests.js";
 import { forPartitions } from "../../server/routing/queues/queue-groups.js";
+import type { RescheduleJobRequest, RescheduleJobResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import type { RescheduleJobRequest, RescheduleJobResponse } from "../../wire/messages/queue-messages.js";
 import type { Edge } from "../edge.js";
 import { refuseField } from "../validate.js";
 import { placeField } from "./job-admin.js";

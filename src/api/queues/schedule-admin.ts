@@ -16,8 +16,8 @@ import type { ScheduleInfo, ScheduleSpec } from "../../core/cluster/queue-info.j
 import { orderRefusal } from "../../protocols/mqtt/model/subscriber-options.js";
 import { changeQueues } from "../../server/routing/queues/queue-groups.js";
 import { checkReady } from "../../server/routing/topics.js";
+import type * as messages from "../../wire/generated/messages.js";
 import type { Empty, Init } from "../../wire/messages/messages.js";
-import type * as messages from "../../wire/messages/queue-messages.js";
 import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
 import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../security/authorship.js";

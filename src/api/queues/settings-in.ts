@@ -1,5 +1,5 @@
 import { QUEUE_NUMBERS, type QueueSettings } from "../../base/queues/queue-settings.js";
-import type { ConfigureQueueRequest } from "../../wire/messages/queue-messages.js";
+import type { ConfigureQueueRequest } from "../../wire/generated/messages.js";
 
 const SETTING_NAMES = [...Object.keys(QUEUE_NUMBERS), "orderByKey", "holdKeys", "deadLetterTopic", "discardExpired", "strict", "paused", "filter"];
 

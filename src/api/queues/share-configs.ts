@@ -5,7 +5,7 @@ import { limits } from "../../base/limits.js";
 import { checkQueueGroupName } from "../../base/names.js";
 import { SHARE_CONFIGS } from "../../base/queues/share-configs.js";
 import { addShareSettings, checkShareLevel, replaceShareSettings } from "../../server/routing/queues/share-settings.js";
-import type { ListShareConfigsRequest, ListShareConfigsResponse, RestoreShareConfigsRequest } from "../../wire/messages/backup-messages.js";
+import type { ListShareConfigsRequest, ListShareConfigsResponse, RestoreShareConfigsRequest } from "../../wire/generated/messages.js";
 import type { Empty, Init } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
 import { decodePageToken, encodePageToken } from "../page-token.js";

@@ -8,8 +8,8 @@ import type { PartitionRequest, Verdict } from "../../core/broker/queues/queues-
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import { askPartitions } from "../../server/routing/queues/peer-requests.js";
 import { take as takeLeases } from "../../server/routing/queues/take.js";
+import type { JobResultMessage, SettleRequest, SettleResponse, TakeRequest, TakeResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import type { JobResult, SettleRequest, SettleResponse, TakeRequest, TakeResponse } from "../../wire/messages/queue-messages.js";
 import { toStatus } from "../../wire/status.js";
 import { type Edge, partRefused } from "../edge.js";
 import { count, integer, integerOr } from "../validate.js";
@@ -62,7 +62,7 @@ export async function settle(edge: Edge, { results }: SettleRequest, context: Ca
 }
 
 /** Returns GROUP_NOT_FOUND instead of throwing it, because the other results may belong to other groups. */
-function settleRequest({ queues }: Edge, result: JobResult, field: string): PartitionRequest<"settle"> | QuireError {
+function settleRequest({ queues }: Edge, result: JobResultMessage, field: string): PartitionRequest<"settle"> | QuireError {
   const { group, partition, leaseId, offset } = parseJobToken(result.token, `${field}.token`);
   const fields = resultFields(result, field);
   try {

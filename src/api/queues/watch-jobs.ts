@@ -1,8 +1,9 @@
 import { MIB } from "../../base/limits.js";
 import type { JobWatcher } from "../../core/broker/queues/queues-port.js";
 import type { ServerStream } from "../../server/listener/grpc/server-stream.js";
+import type { WatchJobsRequest, WatchJobsResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import { JOB_EVENT_KINDS, type WatchJobsRequest, type WatchJobsResponse } from "../../wire/messages/queue-messages.js";
+import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
 import type { Edge } from "../edge.js";
 import { queueIdField } from "./queue-fields.js";
 

@@ -6,8 +6,8 @@ import type { LeaseDelivery, LeasedOffsets, Settlement, Taker, Verdict } from ".
 import { answerOf } from "../../server/listener/grpc/answer-of.js";
 import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.js";
 import { attachWorker } from "../../server/routing/queues/attach-worker.js";
+import type { SettlementMessage, SettlementResultMessage, WorkOpenMessage, WorkRequest, WorkResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import type { SettlementMessage, SettlementResult, WorkOpen, WorkRequest, WorkResponse } from "../../wire/messages/queue-messages.js";
 import { type Edge, refused } from "../edge.js";
 import { authorizeStream } from "../security/authorize-step.js";
 import { toWork } from "../security/needs.js";
@@ -33,7 +33,7 @@ class PendingWorkResponse {
   readonly lost: LeasedOffsets[] = [];
   readonly cancelled: LeasedOffsets[] = [];
   readonly askedBack: LeasedOffsets[] = [];
-  readonly results: Init<SettlementResult>[] = [];
+  readonly results: Init<SettlementResultMessage>[] = [];
   pong = 0;
   waitingPriority: number | undefined;
 }
@@ -148,7 +148,7 @@ export class WorkStream implements BidiHandler<WorkRequest>, Taker {
     this.#stream.fail(error);
   }
 
-  #open({ queueId, workerId, description, leaseMs }: WorkOpen): LocalQueue {
+  #open({ queueId, workerId, description, leaseMs }: WorkOpenMessage): LocalQueue {
     this.workerId = memberIdField(workerId, "open.worker_id");
     this.leaseMs = leaseMsField(leaseMs, "open.lease_ms", queueLimits.leaseMs);
     this.description = descriptionField(description, "open.description");

@@ -3,8 +3,9 @@ import { resultBytesOf, takeMessage } from "../../base/queues/job-results.js";
 import type { BrokerInfo } from "../../core/cluster/view.js";
 import type { NumberedSettlement, OpenWorkChannel, WorkerIdentity, WorkReport } from "../../server/routing/streams/work/work-channel.js";
 import type { BrokerStreams } from "../../wire/broker-streams.js";
+import type { SettlementMessage, WorkResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import { OUTCOMES, type SettlementMessage, type WorkResponse } from "../../wire/messages/queue-messages.js";
+import { OUTCOMES } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 

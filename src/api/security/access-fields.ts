@@ -4,7 +4,7 @@ import { isAnyName, isClientId, isStoredName, JWT_PREFIX } from "../../base/acce
 import { isRuleName, ruleFilterProblem } from "../../base/access/rule-names.js";
 import { accessLimits } from "../../base/limits.js";
 import { isTokenId } from "../../server/security/logins/api-token.js";
-import type { ChangeRulesRequest, SetQuotaRequest } from "../../wire/messages/security-messages.js";
+import type { ChangeRulesRequest, SetQuotaRequest } from "../../wire/generated/messages.js";
 import { count, integer, oneOf, refuseField, required } from "../validate.js";
 
 const STORED_NAMES = `1 to ${accessLimits.nameLength} characters from a-z 0-9 . _ - @`;

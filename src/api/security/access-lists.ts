@@ -4,7 +4,7 @@ import { accessLimits } from "../../base/limits.js";
 import { describeUser } from "../../core/cluster/access-info.js";
 import { ruleKey } from "../../core/cluster/metadata/rule-table.js";
 import { newestAccess } from "../../server/routing/access.js";
-import type * as messages from "../../wire/messages/security-messages.js";
+import type * as messages from "../../wire/generated/messages.js";
 import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
 import { refuseField } from "../validate.js";

@@ -9,9 +9,8 @@ import { TENANT_DEFAULTS } from "../../base/queues/tenant-limits.js";
 import type { ConfigureQueue } from "../../core/cluster/queue-info.js";
 import { toChangeOwnedGroup, toDrainOwnedGroup, toUseOwnedGroup } from "../../server/routing/owner-permissions.js";
 import type { Routing } from "../../server/routing/routing.js";
-import type { JoinEnter } from "../../wire/messages/group-messages.js";
+import type { JoinRequestEnter, ProgressMessage } from "../../wire/generated/messages.js";
 import type { ProduceBatch } from "../../wire/messages/messages.js";
-import type { ProgressMessage } from "../../wire/messages/transaction-messages.js";
 import { parseJobToken } from "../queues/job-token.js";
 
 /** Resolves the ids in requests to names. */
@@ -93,7 +92,7 @@ export const toSubscribe = ({ topic }: { readonly topic: string }): Permission[]
 export const toWork = ({ queueId }: { readonly queueId: number }, lookup: Lookup): Permission[] => onJobs("read", queueOf(lookup, queueId), lookup);
 
 /** A pattern also matches topics that are created later, so it needs the permission for all names that begin like it. */
-export function toEnter({ group, topics, pattern }: JoinEnter): Permission[] {
+export function toEnter({ group, topics, pattern }: JoinRequestEnter): Permission[] {
   const names = pattern === "" ? topics : [pattern.replace(/\*.*/s, "*")];
   return [onGroup("read", group), ...names.map((name) => onTopic("read", name))];
 }

@@ -1,8 +1,8 @@
 /** The RPCs that change rules and quotas. */
 import type { CallContext } from "../../base/call-context.js";
 import { changeAccess } from "../../server/routing/access.js";
+import type { ChangeRulesRequest, ChangeRulesResponse, SetQuotaRequest } from "../../wire/generated/messages.js";
 import type { Empty } from "../../wire/messages/messages.js";
-import type { ChangeRulesRequest, ChangeRulesResponse, SetQuotaRequest } from "../../wire/messages/security-messages.js";
 import type { Edge } from "../edge.js";
 import { quotaField, rulesField } from "./access-fields.js";
 

@@ -5,7 +5,7 @@ import type { CopiedBatch } from "../../base/records/copied-batch.js";
 import type { Amount } from "../../server/listener/grpc/method-rules.js";
 import { bytesOfRecords } from "../../server/security/quotas/bytes-of-records.js";
 import type { Usage } from "../../server/security/quotas/meter.js";
-import type { AppendRecord } from "../../wire/messages/data-messages.js";
+import type { AppendRecordMessage } from "../../wire/generated/messages.js";
 import type { Init, RecordBatch } from "../../wire/messages/messages.js";
 
 export const REQUEST: Usage = { requestsPerSecond: 1 };
@@ -26,6 +26,6 @@ export function ofBatches(batches: readonly (Init<RecordBatch> | null)[]): Amoun
 export const ofCopies = (batches: readonly Init<CopiedBatch>[]): Amount =>
   ofBatches(batches.map(({ recordCount, records }) => ({ recordCount, body: records })));
 
-export function ofRecords(records: readonly Init<Pick<AppendRecord, "key" | "value" | "headers">>[]): Amount {
+export function ofRecords(records: readonly Init<Pick<AppendRecordMessage, "key" | "value" | "headers">>[]): Amount {
   return { records: records.length, bytes: bytesOfRecords(records) };
 }

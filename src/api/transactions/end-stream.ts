@@ -1,8 +1,8 @@
 import { countdown } from "../../base/call-context.js";
 import type { QuireError } from "../../base/errors.js";
 import type { BidiHandler, BidiStream } from "../../server/listener/grpc/server-stream.js";
+import type { EndTransactionsRequest, EndTransactionsResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import type { EndTransactionsRequest, EndTransactionsResponse } from "../../wire/messages/transaction-messages.js";
 import { transactionService } from "../../wire/services.js";
 import { toStatus } from "../../wire/status.js";
 import { type Edge, partRefused } from "../edge.js";

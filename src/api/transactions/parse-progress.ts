@@ -1,7 +1,7 @@
 import { queueLimits, transactionLimits } from "../../base/limits.js";
 import { resultBytesOf, resultLimits } from "../../base/queues/job-results.js";
 import type { Progress } from "../../server/routing/transactions/add-progress.js";
-import type { ProgressMessage } from "../../wire/messages/transaction-messages.js";
+import type { ProgressMessage } from "../../wire/generated/messages.js";
 import { parseJobToken } from "../queues/job-token.js";
 import { shortened } from "../queues/queue-fields.js";
 import { resultList, singleResult } from "../queues/result-fields.js";

@@ -5,8 +5,8 @@ import { type PartitionAppend, type PartitionRecords, type PlainRecord, partitio
 import { checkRecords, encodeBatch, sizeLimitsFor } from "../../server/routing/encode-batch.js";
 import { findTopic } from "../../server/routing/topics.js";
 import type { WholeTransactions } from "../../server/routing/transactions/whole-transactions.js";
+import type { TransactRequest, TransactResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import type { TransactRequest, TransactResponse } from "../../wire/messages/transaction-messages.js";
 import { answerByRecord } from "../append-answer.js";
 import type { Edge } from "../edge.js";
 import { count, partitionNumber, refuseField, topicName } from "../validate.js";

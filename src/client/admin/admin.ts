@@ -7,7 +7,7 @@ import { CLEANUPS, usesCompaction } from "../../base/topics/cleanup.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
 import { turnsTieringOn } from "../../base/topics/tiering.js";
 import { TIMESTAMP_TYPES, usesAppendTime } from "../../base/topics/timestamp-type.js";
-import type { TopicMessage } from "../../wire/messages/admin-messages.js";
+import type { TopicMessage } from "../../wire/generated/messages.js";
 import { adminService, clusterService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";

@@ -2,7 +2,7 @@ import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/br
 import { hasListeners, listenersIn } from "../../base/cluster/listener-addresses.js";
 import { conditionOfNumber, type ReplicaCondition } from "../../base/cluster/replica-condition.js";
 import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
-import type { BrokerDescription as BrokerMessage, DescribeClusterResponse, ReplicaStateMessage } from "../../wire/messages/admin-messages.js";
+import type { BrokerDescriptionMessage as BrokerMessage, DescribeClusterResponse, ReplicaStateMessage } from "../../wire/generated/messages.js";
 
 export interface ReplicaDescription {
   /** The node id of the replica's broker. */

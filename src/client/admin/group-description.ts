@@ -1,13 +1,7 @@
 import type { QuireError } from "../../base/errors.js";
 import { type Filter, normalFilter } from "../../base/filters/filter.js";
-import {
-  AssignmentStrategyCode,
-  type GroupMemberMessage,
-  type GroupPartitionMessage,
-  GroupStateCode,
-  type GroupSummaryMessage,
-  type OffsetFetchAnswer,
-} from "../../wire/messages/group-messages.js";
+import type { GroupMemberMessage, GroupPartitionMessage, GroupSummaryMessage, OffsetFetchAnswerMessage } from "../../wire/generated/messages.js";
+import { AssignmentStrategyCode, GroupStateCode } from "../../wire/messages/group-messages.js";
 import { fromStatus } from "../../wire/status.js";
 import type { Strategy } from "../consume/consume-options.js";
 
@@ -151,5 +145,5 @@ export function kafkaPartitionDescription(message: GroupPartitionMessage): Group
   return described.committed === undefined ? { ...described, lag: undefined, lagMs: undefined } : described;
 }
 
-const lagOf = ({ offset, logStartOffset, highWatermark, abortedRecords }: OffsetFetchAnswer): number =>
+const lagOf = ({ offset, logStartOffset, highWatermark, abortedRecords }: OffsetFetchAnswerMessage): number =>
   Math.max(0, highWatermark - Math.max(offset ?? logStartOffset, logStartOffset) - abortedRecords);

@@ -1,6 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { checkGroupName } from "../../base/names.js";
-import type { DescribeGroupResponse, GroupMemberMessage, GroupPartitionMessage, ResetAnswer } from "../../wire/messages/group-messages.js";
+import type { DescribeGroupResponse, GroupMemberMessage, GroupPartitionMessage, ResetAnswerMessage } from "../../wire/generated/messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import type { CallLimits } from "../connection/calls.js";
@@ -139,7 +139,7 @@ function nameFields(group: string, isKafka: boolean): { readonly group: string }
   return { group };
 }
 
-function resetPartition({ topic, partition, offset, error, offsetBefore }: ResetAnswer): ResetPartition {
+function resetPartition({ topic, partition, offset, error, offsetBefore }: ResetAnswerMessage): ResetPartition {
   const failure = error === null ? undefined : fromStatus(error);
   return { topic, partition, before: offsetBefore, offset: failure === undefined ? offset : undefined, error: failure };
 }

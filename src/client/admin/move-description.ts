@@ -1,12 +1,7 @@
 /** The types of `Quire.admin`, and their conversion from messages. */
 import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
-import {
-  type GetBrokerStateResponse,
-  type ListMovesResponse,
-  MOVE_PHASES,
-  type PartitionTargetMessage,
-  type PlanMovesResponse,
-} from "../../wire/messages/operations-messages.js";
+import type { GetBrokerStateResponse, ListMovesResponse, PartitionTargetMessage, PlanMovesResponse } from "../../wire/generated/messages.js";
+import { MOVE_PHASES } from "../../wire/messages/operations-messages.js";
 
 /** The brokers on which a partition is to be. */
 export interface PartitionTarget {

@@ -1,18 +1,18 @@
 import { type BrokerStateName, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
 import { hasListeners } from "../../base/cluster/listener-addresses.js";
-import {
-  type BrokerStatisticsMessage,
-  type GetClusterStatisticsResponse,
-  type GetHistoryResponse,
-  type GroupStatisticsMessage,
-  type PartitionStatisticsMessage,
-  type ProblemMessage,
-  ProblemSeverityCode,
-  type QueueStatisticsMessage,
-  type StalledPartitionMessage,
-  type TopicStatisticsMessage,
-  type TrafficMessage,
-} from "../../wire/messages/statistics-messages.js";
+import type {
+  BrokerStatisticsMessage,
+  GetClusterStatisticsResponse,
+  GetHistoryResponse,
+  GroupStatisticsMessage,
+  PartitionStatisticsMessage,
+  ProblemMessage,
+  QueueStatisticsMessage,
+  StalledPartitionMessage,
+  TopicStatisticsMessage,
+  TrafficMessage,
+} from "../../wire/generated/messages.js";
+import { ProblemSeverityCode } from "../../wire/messages/statistics-messages.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { JobState, QueueDescription } from "../queue/queue-description.js";
 import type { StoreStatistics, TierStatistics } from "./tier-statistics.js";

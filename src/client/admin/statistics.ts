@@ -1,6 +1,7 @@
 import { checkGroupName, checkQueueGroupName, checkTopicName } from "../../base/names.js";
+import type { GetHistoryRequest } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import { type GetHistoryRequest, GroupOrderCode, QueueOrderCode, TopicOrderCode } from "../../wire/messages/statistics-messages.js";
+import { GroupOrderCode, QueueOrderCode, TopicOrderCode } from "../../wire/messages/statistics-messages.js";
 import { statisticsService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";

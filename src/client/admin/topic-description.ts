@@ -1,6 +1,7 @@
 import type { ScopedName } from "../../base/queues/served-queue.js";
 import { NUMBER_SETTINGS } from "../../base/topics/number-settings.js";
-import { cleanupFrom, cleanupNumber, FlushMode, type TopicMessage, timestampTypeFrom, timestampTypeNumber } from "../../wire/messages/admin-messages.js";
+import type { TopicMessage } from "../../wire/generated/messages.js";
+import { cleanupFrom, cleanupNumber, FlushMode, timestampTypeFrom, timestampTypeNumber } from "../../wire/messages/admin-messages.js";
 import type { CallLimits } from "../connection/calls.js";
 import { type ReplicaDescription, replicaDescription } from "./cluster-description.js";
 

@@ -8,14 +8,14 @@ import type { RenameTopic } from "../../base/queues/flow-link.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
 import { MqttBackupCalls } from "../../protocols/mqtt/client/mqtt-backup-calls.js";
 import type {
-  BackupPartition,
-  CapturedPartition,
+  BackupPartitionMessage,
+  CapturedPartitionMessage,
   CaptureJobsResponse,
   CapturePartitionsResponse,
   ExportJobDetailsRequest,
   ExportJobDetailsResponse,
-} from "../../wire/messages/backup-messages.js";
-import type { ScheduleMessage } from "../../wire/messages/queue-messages.js";
+  ScheduleMessage,
+} from "../../wire/generated/messages.js";
 import { adminService, backupService, clusterService, groupService, queueService } from "../../wire/services.js";
 import { fromStatus, isGrpcLimit } from "../../wire/status.js";
 import { type GroupPartitionDescription, partitionDescription } from "../admin/group-description.js";
@@ -25,7 +25,7 @@ import { type StoredBatch, storedBatches } from "./chunk-codec.js";
 import { type BackupClient, LeaderCalls } from "./leader-calls.js";
 
 /** @internal */
-export type { BackupPartition, CapturedPartition };
+export type { BackupPartitionMessage as BackupPartition, CapturedPartitionMessage as CapturedPartition };
 /** @internal */
 export type FinishedJobs = Pick<CaptureJobsResponse, "finished" | "deadLetters">;
 /** @internal */
@@ -134,15 +134,15 @@ export class BackupCalls {
 
   /** Returns the state of each partition, and a cluster time after all of them. Each broker gets one request at a time. */
   async capture(
-    places: readonly BackupPartition[],
+    places: readonly BackupPartitionMessage[],
     { withHalfMessages = false } = {},
-  ): Promise<{ readonly partitions: readonly CapturedPartition[]; readonly timeMs: number }> {
-    const partitions: CapturedPartition[] = [];
+  ): Promise<{ readonly partitions: readonly CapturedPartitionMessage[]; readonly timeMs: number }> {
+    const partitions: CapturedPartitionMessage[] = [];
     let timeMs = 0;
     const askLeader = async (positions: number[]): Promise<void> => {
       while (positions.length > 0) {
         const answer = await this.#captureFirst(
-          positions.slice(0, this.#partitionsAtOnce).map((at) => places[at] as BackupPartition),
+          positions.slice(0, this.#partitionsAtOnce).map((at) => places[at] as BackupPartitionMessage),
           withHalfMessages,
         );
         for (const partition of answer.partitions) partitions[positions.shift() as number] = partition;
@@ -185,7 +185,7 @@ export class BackupCalls {
     await this.#leaders.transfer({ topic, partition }, backupService.RestoreJobs, { queueId, partition, ...jobs });
   }
 
-  async *exportHalfMessages(partition: BackupPartition, capture: number): AsyncGenerator<Buffer> {
+  async *exportHalfMessages(partition: BackupPartitionMessage, capture: number): AsyncGenerator<Buffer> {
     for (let position = 0; ; ) {
       const { page, nextPosition } = await this.#leaders.transfer(partition, backupService.ExportHalfMessages, { partition, capture, position });
       yield page;
@@ -194,16 +194,22 @@ export class BackupCalls {
     }
   }
 
-  async restoreHalfMessages(partition: BackupPartition, page: { readonly page: Buffer; readonly number: number; readonly untilMs: number }): Promise<void> {
+  async restoreHalfMessages(
+    partition: BackupPartitionMessage,
+    page: { readonly page: Buffer; readonly number: number; readonly untilMs: number },
+  ): Promise<void> {
     await this.#leaders.transfer(partition, backupService.RestoreHalfMessages, { partition, ...page });
   }
 
-  indexAttachedJobs(partition: BackupPartition, offset: number): Promise<{ readonly nextOffset: number; readonly committedHalfMessages: readonly string[] }> {
+  indexAttachedJobs(
+    partition: BackupPartitionMessage,
+    offset: number,
+  ): Promise<{ readonly nextOffset: number; readonly committedHalfMessages: readonly string[] }> {
     return this.#leaders.transfer(partition, backupService.IndexAttachedJobs, { partition, offset });
   }
 
   /** Returns the pages of one pass. */
-  async *exportDetails(partition: BackupPartition, request: DetailsRequest): AsyncGenerator<JobDetailsPage> {
+  async *exportDetails(partition: BackupPartitionMessage, request: DetailsRequest): AsyncGenerator<JobDetailsPage> {
     for (let { cursor } = request; ; ) {
       const page = await this.#leaders.transfer(partition, backupService.ExportJobDetails, { ...request, partition, cursor });
       // A slice would keep the whole response in memory.
@@ -214,7 +220,7 @@ export class BackupCalls {
   }
 
   async importDetails(
-    partition: BackupPartition,
+    partition: BackupPartitionMessage,
     page: Pick<JobDetailsPage, "details" | "linkedTopics">,
     groups: readonly string[],
     rename: RenameTopic,
@@ -224,7 +230,7 @@ export class BackupCalls {
   }
 
   async export(
-    partition: BackupPartition,
+    partition: BackupPartitionMessage,
     range: { readonly offset: number; readonly endOffset: number; readonly carried?: boolean; readonly withHidden?: boolean },
   ): Promise<ExportedPage> {
     const page = await this.#leaders.transfer(partition, backupService.ExportBatches, { partition, ...range });
@@ -347,9 +353,9 @@ export class BackupCalls {
   }
 
   /** Captures as many of the first partitions as fit into a response. They must have the same leader. */
-  async #captureFirst(partitions: readonly BackupPartition[], withHalfMessages: boolean): Promise<CapturePartitionsResponse> {
+  async #captureFirst(partitions: readonly BackupPartitionMessage[], withHalfMessages: boolean): Promise<CapturePartitionsResponse> {
     try {
-      return await this.#leaders.once(partitions[0] as BackupPartition, backupService.CapturePartitions, { partitions, withHalfMessages });
+      return await this.#leaders.once(partitions[0] as BackupPartitionMessage, backupService.CapturePartitions, { partitions, withHalfMessages });
     } catch (thrown) {
       if (partitions.length === 1 || !(thrown instanceof QuireError && isGrpcLimit(thrown))) throw thrown;
       this.#partitionsAtOnce = Math.ceil(partitions.length / 2);

@@ -1,9 +1,9 @@
 /** The content of a chunk: a serialized `ExportBatchesResponse` (backup.proto) with batches alone. */
-import type { ExportedBatch } from "../../wire/messages/backup-messages.js";
+import type { ExportedBatchMessage } from "../../wire/generated/messages.js";
 import { backupService } from "../../wire/services.js";
 
 /** @internal */
-export type StoredBatch = Omit<ExportedBatch, "batch"> & { readonly batch: NonNullable<ExportedBatch["batch"]> };
+export type StoredBatch = Omit<ExportedBatchMessage, "batch"> & { readonly batch: NonNullable<ExportedBatchMessage["batch"]> };
 
 /** The results of several calls, one after the other, are a chunk too. @internal */
 export const encodeChunk = (batches: readonly StoredBatch[]): Buffer => backupService.ExportBatches.responseSerialize({ batches });
@@ -12,4 +12,4 @@ export const encodeChunk = (batches: readonly StoredBatch[]): Buffer => backupSe
 export const decodeChunk = (bytes: Buffer): StoredBatch[] => storedBatches(backupService.ExportBatches.responseDeserialize(bytes).batches);
 
 /** @internal */
-export const storedBatches = (batches: readonly ExportedBatch[]): StoredBatch[] => batches.filter((each): each is StoredBatch => each.batch !== null);
+export const storedBatches = (batches: readonly ExportedBatchMessage[]): StoredBatch[] => batches.filter((each): each is StoredBatch => each.batch !== null);

@@ -1,6 +1,6 @@
 import { pause } from "../../base/waiting.js";
+import type { AttachTopicRequest, AttachTopicResponse, DescribeStoreResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import type { AttachTopicRequest, AttachTopicResponse, DescribeStoreResponse } from "../../wire/messages/operations-messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { operationsService } from "../../wire/services.js";
 import { type BackupClient, LeaderCalls } from "./leader-calls.js";

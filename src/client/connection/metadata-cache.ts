@@ -1,5 +1,12 @@
 import type { Clock } from "../../base/ports.js";
-import type { BrokerMetadata, ClientLimits, MetadataDelta, MetadataMessage, PartitionMetadata, TopicMetadata } from "../../wire/messages/admin-messages.js";
+import type {
+  BrokerMetadataMessage,
+  ClientLimitsMessage,
+  MetadataMessage,
+  PartitionMetadataMessage,
+  TopicMetadataMessage,
+  WatchMetadataResponseDelta,
+} from "../../wire/generated/messages.js";
 import type { PartitionLeaderMessage } from "../../wire/messages/messages.js";
 
 /** The leader and the term of a partition. `nodeId` is 0 if the partition has no leader or its leader is unknown. */
@@ -33,10 +40,10 @@ const UNCONFIRMED_MS_MAX = 60_000;
 export class MetadataCache {
   clusterId = "";
   controllerNodeId = 0;
-  limits: ClientLimits | undefined;
+  limits: ClientLimitsMessage | undefined;
   /** The highest feature level that a broker has reported. 0 if none has, because older releases do not. */
   featureLevel = 0;
-  readonly #brokers = new Map<number, BrokerMetadata>();
+  readonly #brokers = new Map<number, BrokerMetadataMessage>();
   readonly #topics = new Map<string, TopicRoute>();
   /** The topics that are known from a response, but that no snapshot or delta has contained yet, with the monotonic time until which they are kept. */
   readonly #unconfirmed = new Map<string, number>();
@@ -77,7 +84,7 @@ export class MetadataCache {
     return this.#missing.size < size;
   }
 
-  applyDelta(delta: MetadataDelta): void {
+  applyDelta(delta: WatchMetadataResponseDelta): void {
     if (delta.controllerNodeId !== 0) this.controllerNodeId = delta.controllerNodeId;
     this.featureLevel = Math.max(this.featureLevel, delta.featureLevel);
     if (delta.brokers.length > 0) this.#replaceBrokers(delta.brokers);
@@ -90,7 +97,7 @@ export class MetadataCache {
   }
 
   /** Adds or updates a topic that a broker described in a response. */
-  learn(topic: TopicMetadata): void {
+  learn(topic: TopicMetadataMessage): void {
     if (!this.#topics.has(topic.name)) this.#unconfirmed.set(topic.name, 0);
     this.awaitConfirmation(topic.name);
     this.#applyTopic(topic);
@@ -138,18 +145,18 @@ export class MetadataCache {
   }
 
   /** Returns all known brokers. Brokers that were reported as connected come first. */
-  brokers(): readonly BrokerMetadata[] {
+  brokers(): readonly BrokerMetadataMessage[] {
     return [...this.#brokers.values()].sort((a, b) => Number(b.alive) - Number(a.alive));
   }
 
-  #confirm(topic: TopicMetadata): void {
+  #confirm(topic: TopicMetadataMessage): void {
     this.#unconfirmed.delete(topic.name);
     this.#missing.delete(topic.name);
     this.#applyTopic(topic);
   }
 
   /** Adds or updates a topic. If a known topic has a new id, it was deleted and created again, so the leaders of the former topic are dropped. */
-  #applyTopic(topic: TopicMetadata): void {
+  #applyTopic(topic: TopicMetadataMessage): void {
     const known = this.#topics.get(topic.name);
     const before = known?.topicId === topic.topicId ? known.partitions : [];
     const partitions: PartitionRoute[] = Array.from(
@@ -161,13 +168,13 @@ export class MetadataCache {
     this.#topics.set(name, { name, topicId, partitions, batchBytesMax, ...(recordBytesMax !== undefined && { recordBytesMax }) });
   }
 
-  #replaceBrokers(brokers: readonly BrokerMetadata[]): void {
+  #replaceBrokers(brokers: readonly BrokerMetadataMessage[]): void {
     this.#brokers.clear();
     for (const broker of brokers) this.#brokers.set(broker.nodeId, broker);
   }
 }
 
-function applyLeaders(routes: PartitionRoute[], reported: readonly PartitionMetadata[]): void {
+function applyLeaders(routes: PartitionRoute[], reported: readonly PartitionMetadataMessage[]): void {
   for (const { partition, leaderNodeId, term } of reported) {
     const route = routes[partition];
     if (route !== undefined) routes[partition] = newer(route, { nodeId: leaderNodeId, term });

@@ -2,7 +2,7 @@ import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock, Timer } from "../../base/ports.js";
 import { callUnary, openServerStream } from "../../wire/call.js";
-import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/messages/admin-messages.js";
+import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/generated/messages.js";
 import { clusterService } from "../../wire/services.js";
 import { healthService } from "../../wire/standard-services.js";
 import { fromGrpcError } from "../../wire/status.js";

@@ -2,7 +2,7 @@ import { QuireError, toQuireError } from "../../base/errors.js";
 import type { Timer } from "../../base/ports.js";
 import { retryDelayMs } from "../../base/retry.js";
 import { pause } from "../../base/waiting.js";
-import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/messages/admin-messages.js";
+import type { WatchMetadataRequest, WatchMetadataResponse } from "../../wire/generated/messages.js";
 import { isRefusal } from "../access/refusal.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ClientPorts } from "../shared/client-ports.js";

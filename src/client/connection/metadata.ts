@@ -3,7 +3,7 @@ import { RELAY_LEVEL } from "../../base/feature-level.js";
 import { WRONG_PORT } from "../../base/port-directory.js";
 import { relayNotEnabled, topicNotFound } from "../../base/refusals.js";
 import { abortable, pause } from "../../base/waiting.js";
-import type { TopicMetadata } from "../../wire/messages/admin-messages.js";
+import type { TopicMetadataMessage } from "../../wire/generated/messages.js";
 import type { Init, PartitionLeaderMessage } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { clusterService } from "../../wire/services.js";
@@ -121,7 +121,7 @@ export class Metadata {
     this.#watcher.addTopic(topic);
   }
 
-  learn(topic: TopicMetadata): void {
+  learn(topic: TopicMetadataMessage): void {
     this.cache.learn(topic);
     this.#changed();
   }

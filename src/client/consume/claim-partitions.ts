@@ -2,7 +2,7 @@ import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { retryDelayMs } from "../../base/retry.js";
 import { pause } from "../../base/waiting.js";
-import type { OffsetFetchAnswer } from "../../wire/messages/group-messages.js";
+import type { OffsetFetchAnswerMessage } from "../../wire/generated/messages.js";
 import type { PositionMessage } from "../../wire/messages/messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
@@ -89,7 +89,7 @@ async function fetchOffsets(
   { group, memberId, metadata }: ClaimParts,
   partitions: readonly OwnedPartition[],
   signal: AbortSignal,
-): Promise<readonly OffsetFetchAnswer[]> {
+): Promise<readonly OffsetFetchAnswerMessage[]> {
   const fetches = partitions.map(({ topic, partition, generation }) => ({ topic, partition, generation }));
   const { answers } = await metadata.calls.call(groupService.FetchOffsets, { group, memberId, fetches }, { signal });
   if (answers.length === partitions.length) return answers;
@@ -100,7 +100,7 @@ async function fetchOffsets(
 function applyAnswer<Partition extends OwnedPartition>(
   parts: ClaimParts,
   partition: Partition,
-  answer: OffsetFetchAnswer | undefined,
+  answer: OffsetFetchAnswerMessage | undefined,
   events: ClaimEvents<Partition>,
 ): QuireError | undefined {
   if (answer === undefined) return undefined;
@@ -115,7 +115,7 @@ function applyAnswer<Partition extends OwnedPartition>(
   return undefined;
 }
 
-function startOffset({ from, hasGroupBegun, group, options }: ClaimParts, { topic, partition }: OwnedPartition, answer: OffsetFetchAnswer): StartOffset {
+function startOffset({ from, hasGroupBegun, group, options }: ClaimParts, { topic, partition }: OwnedPartition, answer: OffsetFetchAnswerMessage): StartOffset {
   const { offset: committed, highWatermark, logStartOffset } = answer;
   if (committed !== undefined && committed >= logStartOffset) return { position: atOffset(committed), committed, commitFirst: -1, highWatermark };
   if (committed !== undefined) {

@@ -5,7 +5,7 @@ import { filterIgnored } from "../../base/refusals.js";
 import { retryDelayMs } from "../../base/retry.js";
 import { abortable, pause } from "../../base/waiting.js";
 import { openBidi } from "../../wire/call.js";
-import type { JoinRequest, JoinResponse, OwnedPartitionMessage } from "../../wire/messages/group-messages.js";
+import type { JoinRequest, JoinResponse, OwnedPartitionMessage } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";

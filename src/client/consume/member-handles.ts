@@ -1,5 +1,5 @@
 import type { Timer } from "../../base/ports.js";
-import type { OwnedPartitionMessage } from "../../wire/messages/group-messages.js";
+import type { OwnedPartitionMessage } from "../../wire/generated/messages.js";
 import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { ClientOptions } from "../options/connect-options.js";

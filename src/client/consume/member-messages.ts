@@ -6,7 +6,7 @@
 import { isReason, QuireError } from "../../base/errors.js";
 import type { Filter } from "../../base/filters/filter.js";
 import type { ClientTls } from "../../wire/channel/client-tls.js";
-import type { JoinEnter, OwnedPartitionMessage } from "../../wire/messages/group-messages.js";
+import type { JoinRequestEnter, OwnedPartitionMessage } from "../../wire/generated/messages.js";
 import type { ClientOptions } from "../options/connect-options.js";
 
 export type MemberOptions = Pick<ClientOptions, "keepaliveTimeMs" | "keepaliveTimeoutMs" | "retryDelayMsMin" | "retryDelayMsMax" | "silenceMs"> &
@@ -21,7 +21,7 @@ export interface MemberSecurity {
 }
 
 /** The parameters with which a consumer joins its group. */
-export type MemberPlan = Omit<JoinEnter, "holding" | "filter"> & {
+export type MemberPlan = Omit<JoinRequestEnter, "holding" | "filter"> & {
   readonly filter?: Filter | undefined;
   /** The member leaves the group if handler calls are running, but no handler call has started or ended for this time. */
   readonly progressTimeoutMs: number;

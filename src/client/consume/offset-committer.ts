@@ -4,7 +4,7 @@ import { limits } from "../../base/limits.js";
 import { retryDelayMs } from "../../base/retry.js";
 import { abortable } from "../../base/waiting.js";
 import { callUnary } from "../../wire/call.js";
-import type { CommitAnswer, CommitOffsetsResponse } from "../../wire/messages/group-messages.js";
+import type { CommitAnswerMessage, CommitOffsetsResponse } from "../../wire/generated/messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import { isRefusal } from "../access/refusal.js";
@@ -131,7 +131,7 @@ export class OffsetCommitter {
     this.#busy.add(address);
     for (const commits of request) commits.isInFlight = true;
     const offsets = request.map((commits) => commits.processed);
-    let answers: readonly CommitAnswer[] = [];
+    let answers: readonly CommitAnswerMessage[] = [];
     let failure: QuireError | undefined;
     try {
       ({ answers } = await this.#call(address, request));
@@ -161,7 +161,7 @@ export class OffsetCommitter {
   }
 
   /** @param failure the error of the whole request */
-  #answered(commits: PartitionCommits, offset: number, answer: CommitAnswer | undefined, failure: QuireError | undefined): void {
+  #answered(commits: PartitionCommits, offset: number, answer: CommitAnswerMessage | undefined, failure: QuireError | undefined): void {
     const { options, ports, metadata } = this.#parts;
     const { topic, partition } = commits.owned;
     if (answer !== undefined && answer.leader !== null) metadata.hint(topic, partition, answer.leader);

@@ -3,7 +3,7 @@ import { FILTERS_LEVEL } from "../../base/feature-level.js";
 import { normalFilter } from "../../base/filters/filter.js";
 import { changesKeeping, hasTenantLimits, type QueueSettings } from "../../base/queues/queue-settings.js";
 import { filtersNotEnabled } from "../../base/refusals.js";
-import type { QueueMessage } from "../../wire/messages/queue-messages.js";
+import type { QueueMessage } from "../../wire/generated/messages.js";
 import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import { checkJobFeatures, levelFor } from "../connection/check-level.js";

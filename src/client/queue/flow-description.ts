@@ -1,5 +1,5 @@
 import { ON_FAILURE, type OnChildFailure } from "../../base/queues/flow-link.js";
-import type { FlowJobMessage } from "../../wire/messages/queue-messages.js";
+import type { FlowJobMessage } from "../../wire/generated/messages.js";
 import { decodeResult } from "./job-result.js";
 import type { JobPlace, JobState } from "./queue-description.js";
 

@@ -1,7 +1,7 @@
 import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
-import type { LeasedJobsMessage, LeaseMessage } from "../../wire/messages/queue-messages.js";
+import type { LeasedJobsMessage, LeaseMessage } from "../../wire/generated/messages.js";
 import type { Serializer } from "../shared/serializers.js";
 import type { ChildrenReader } from "./children-reader.js";
 import { HeldLease, type LeaseOwner, type LeaseSource } from "./held-lease.js";

@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.js";
 import type { Clock } from "../../base/ports.js";
 import { RecordsCursor } from "../../wire/codecs/records-codec.js";
-import type { LeaseMessage } from "../../wire/messages/queue-messages.js";
+import type { LeaseMessage } from "../../wire/generated/messages.js";
 import { refuse } from "../options/option-checks.js";
 import { BodyCopier } from "../read/received-record.js";
 import type { Serializer } from "../shared/serializers.js";

@@ -3,7 +3,7 @@ import { Fifo } from "../../base/algorithms/fifo.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import { openServerStream } from "../../wire/call.js";
-import type { WatchJobsResponse } from "../../wire/messages/queue-messages.js";
+import type { WatchJobsResponse } from "../../wire/generated/messages.js";
 import { queueService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import { isRefusal } from "../access/refusal.js";

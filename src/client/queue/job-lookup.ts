@@ -2,7 +2,8 @@
 
 import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
-import { type AwaitedJobMessage, JOB_STATE_NAMES, type JobReferenceMessage } from "../../wire/messages/queue-messages.js";
+import type { AwaitedJobMessage, JobReferenceMessage } from "../../wire/generated/messages.js";
+import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import { checkJobFeatures } from "../connection/check-level.js";

@@ -2,7 +2,7 @@ import { type Filter, normalFilter } from "../../base/filters/filter.js";
 import { keepingOf } from "../../base/queues/queue-settings.js";
 import type { ScopedName } from "../../base/queues/served-queue.js";
 import { tenantLimitsOf } from "../../base/queues/tenant-limits.js";
-import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/messages/queue-messages.js";
+import type { JobEventMessage, ListedJobMessage, QueueMessage } from "../../wire/generated/messages.js";
 import { JOB_EVENT_KINDS } from "../../wire/messages/queue-messages.js";
 import type { KeepFinished, QueueLimits, QueueOptions, QueueRetries } from "./work-options.js";
 

@@ -2,7 +2,8 @@ import { InFlightMap } from "../../base/algorithms/in-flight-map.js";
 import { DELAYED_RELEASE_LEVEL } from "../../base/feature-level.js";
 import { queueLimits } from "../../base/limits.js";
 import { resultLimits } from "../../base/queues/job-results.js";
-import { OUTCOMES, type SettlementResult } from "../../wire/messages/queue-messages.js";
+import type { SettlementResultMessage } from "../../wire/generated/messages.js";
+import { OUTCOMES } from "../../wire/messages/queue-messages.js";
 import { fromStatus } from "../../wire/status.js";
 import type { HeldLease } from "./held-lease.js";
 import type { Job, JobResult } from "./job.js";
@@ -36,7 +37,7 @@ export interface ResultSenderParts {
   readonly toLeader: (partition: number) => WorkLink | undefined;
   readonly featureLevel: () => number;
   readonly onVerdict: (lease: HeldLease, position: number, result: JobResult, verdict: JobVerdict) => void;
-  readonly onRefused: (partition: number, leader: SettlementResult["leader"]) => void;
+  readonly onRefused: (partition: number, leader: SettlementResultMessage["leader"]) => void;
 }
 
 export const DONE: JobResult = { outcome: "done" };
@@ -139,7 +140,7 @@ export class ResultSender {
     }
   }
 
-  answered({ id, late, lost, settled, error, leader }: SettlementResult): void {
+  answered({ id, late, lost, settled, error, leader }: SettlementResultMessage): void {
     const settlement = this.#unanswered.get(id);
     if (settlement === undefined) return;
     this.#unanswered.delete(id);

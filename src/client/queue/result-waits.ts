@@ -4,7 +4,7 @@ import { onAbort } from "../../base/on-abort.js";
 import { resultLimits } from "../../base/queues/job-results.js";
 import { mayRetryRead } from "../../base/retry.js";
 import { pause } from "../../base/waiting.js";
-import type { AwaitedJobMessage, JobReferenceMessage } from "../../wire/messages/queue-messages.js";
+import type { AwaitedJobMessage, JobReferenceMessage } from "../../wire/generated/messages.js";
 import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import { calendarOf } from "../shared/calendar-of.js";

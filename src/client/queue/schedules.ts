@@ -9,7 +9,7 @@ import {
   type ScheduleOverlap,
 } from "../../base/queues/schedule-rules.js";
 import { abortable } from "../../base/waiting.js";
-import type { ScheduleMessage } from "../../wire/messages/queue-messages.js";
+import type { ScheduleMessage } from "../../wire/generated/messages.js";
 import { queueService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import { checkJobFeatures } from "../connection/check-level.js";

@@ -2,8 +2,8 @@ import type * as grpc from "@grpc/grpc-js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { resultBytesOf, takeMessage } from "../../base/queues/job-results.js";
 import { openBidi } from "../../wire/call.js";
+import type { SettlementMessage, WorkOpenMessage, WorkRequest, WorkResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import type { SettlementMessage, WorkOpen, WorkRequest, WorkResponse } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
 import { fromGrpcError } from "../../wire/status.js";
 import type { Connections } from "../connection/connections.js";
@@ -15,7 +15,7 @@ import type { LeaseSource } from "./held-lease.js";
 export interface WorkLinkParts {
   readonly connections: Connections;
   readonly ports: ClientPorts;
-  readonly open: WorkOpen;
+  readonly open: WorkOpenMessage;
   readonly onOpen: (link: WorkLink) => void;
   readonly onResponse: (link: WorkLink, response: WorkResponse) => void;
   readonly onClosed: (link: WorkLink, error: QuireError) => void;
@@ -97,7 +97,7 @@ export class WorkLink implements LeaseSource {
   }
 
   /** Sends the settlements, the credit if it has changed, and a ping if one is due. */
-  flush(nowMs: number, open?: WorkOpen): void {
+  flush(nowMs: number, open?: WorkOpenMessage): void {
     this.#blocks.awake(nowMs, this.#confirmedMs);
     const isPingDue = this.#pingMs < this.#blocks.endMs || nowMs - this.#pingMs >= Math.min(this.#parts.open.leaseMs / 3, PING_MS_MAX);
     if (this.#call === undefined || !(isPingDue || this.#settlements.length > 0 || this.#creditTotal !== this.#sentCreditTotal)) return;

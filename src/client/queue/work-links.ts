@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { PriorityShare } from "../../base/queues/priority-share.js";
 import { retryDelayMs } from "../../base/retry.js";
-import type { LeaseMessage } from "../../wire/messages/queue-messages.js";
+import type { LeaseMessage } from "../../wire/generated/messages.js";
 import type { Metadata } from "../connection/metadata.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import { Congestion } from "./congestion.js";

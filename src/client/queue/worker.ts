@@ -1,7 +1,7 @@
 import { QuireError } from "../../base/errors.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { Timer } from "../../base/ports.js";
-import type { WorkResponse } from "../../wire/messages/queue-messages.js";
+import type { WorkResponse } from "../../wire/generated/messages.js";
 import { isRefusal } from "../access/refusal.js";
 import type { Connections } from "../connection/connections.js";
 import type { Metadata } from "../connection/metadata.js";

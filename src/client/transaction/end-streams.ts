@@ -2,13 +2,8 @@ import type * as grpc from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import type { Clock } from "../../base/ports.js";
 import { openBidi } from "../../wire/call.js";
+import type { EndTransactionRequest, EndTransactionResponse, EndTransactionsRequest, EndTransactionsResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import type {
-  EndTransactionRequest,
-  EndTransactionResponse,
-  EndTransactionsRequest,
-  EndTransactionsResponse,
-} from "../../wire/messages/transaction-messages.js";
 import { transactionService } from "../../wire/services.js";
 import { fromGrpcError, fromStatus } from "../../wire/status.js";
 import { type Connections, closedError } from "../connection/connections.js";

@@ -3,8 +3,8 @@
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { queueLimits, transactionLimits } from "../../base/limits.js";
 import { resultLimits, takeMessage } from "../../base/queues/job-results.js";
+import type { ProgressMessage } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
-import type { ProgressMessage } from "../../wire/messages/transaction-messages.js";
 import { transactionService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import type { Calls } from "../connection/calls.js";

@@ -1,6 +1,5 @@
 /** The decoders of the requests with records that are not encoded as a batch. They can have a million records, and a generated decoder makes two objects of each. */
-import type { AppendRecord, AppendRequest } from "../messages/data-messages.js";
-import type { TransactRequest } from "../messages/transaction-messages.js";
+import type { AppendRecordMessage, AppendRequest, TransactRequest } from "../generated/messages.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
 import { readJobOptions } from "./job-codec.js";
@@ -26,11 +25,11 @@ const Topic = { topic: bytesField(1), partition: varintField(2), records: bytesF
 const Field = { key: bytesField(1), value: bytesField(2), headers: bytesField(3), timestampMs: varintField(4), job: bytesField(5) } as const;
 /** The tag, the length and a name of one character. */
 const TOPIC_BYTES_MIN = 5;
-const EMPTY_RECORD: AppendRecord = { headers: [], job: null };
+const EMPTY_RECORD: AppendRecordMessage = { headers: [], job: null };
 
 export function decodeAppendRequest(bytes: Buffer): AppendRequest {
   const reader = new ProtoReader(bytes);
-  const records: AppendRecord[] = [];
+  const records: AppendRecordMessage[] = [];
   const request: Draft<AppendRequest> = {
     topic: "",
     records,
@@ -72,7 +71,7 @@ export function decodeTransactRequest(bytes: Buffer, generated: (bytes: Buffer) 
 }
 
 function readTopic(reader: ProtoReader): TopicRecords {
-  const records: AppendRecord[] = [];
+  const records: AppendRecordMessage[] = [];
   const topic: Draft<TopicRecords> = { topic: "", records };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Topic.records) records.push(readRecord(reader.message()));
@@ -83,11 +82,17 @@ function readTopic(reader: ProtoReader): TopicRecords {
   return topic;
 }
 
-export function readRecord(reader: ProtoReader): AppendRecord {
+export function readRecord(reader: ProtoReader): AppendRecordMessage {
   if (reader.position === reader.end) return EMPTY_RECORD;
   // A property that is added later would need a second object.
-  const record: Record<keyof AppendRecord, unknown> = { key: undefined, value: undefined, timestampMs: undefined, headers: EMPTY_RECORD.headers, job: null };
-  let headers: AppendRecord["headers"][number][] | undefined;
+  const record: Record<keyof AppendRecordMessage, unknown> = {
+    key: undefined,
+    value: undefined,
+    timestampMs: undefined,
+    headers: EMPTY_RECORD.headers,
+    job: null,
+  };
+  let headers: AppendRecordMessage["headers"][number][] | undefined;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Field.key) record.key = reader.bytes();
     else if (tag === Field.value) record.value = reader.bytes();
@@ -99,5 +104,5 @@ export function readRecord(reader: ProtoReader): AppendRecord {
     else headers.push(readHeader(reader.message()));
   }
   if (headers !== undefined) record.headers = headers;
-  return record as AppendRecord;
+  return record as AppendRecordMessage;
 }

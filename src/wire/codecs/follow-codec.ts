@@ -2,7 +2,7 @@
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
-import type { FollowResponse } from "../messages/data-messages.js";
+import type { FollowResponse } from "../messages/follow-response.js";
 import type { Header, Init } from "../messages/messages.js";
 import { serializerInParts } from "../protobuf/message-parts.js";
 import { encodeInParts, type Sink, varintSize, writeVarint } from "../protobuf/proto-writer.js";

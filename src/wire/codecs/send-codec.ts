@@ -1,5 +1,5 @@
 /** The broker's half of the codecs of `Send`. Its messages can have one record each, or a hundred thousand. */
-import type { AppendRecord, SendRequest, SendResponse } from "../messages/data-messages.js";
+import type { AppendRecordMessage, SendRequest, SendResponse } from "../generated/messages.js";
 import type { Init } from "../messages/messages.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
 import { encode, type Sink } from "../protobuf/proto-writer.js";
@@ -20,7 +20,7 @@ const Result = {
 
 export function decodeSendRequest(bytes: Buffer): SendRequest {
   const reader = new ProtoReader(bytes);
-  const request: { topic: string; partition?: number; records: AppendRecord[]; stopOnError: boolean } = { topic: "", records: [], stopOnError: false };
+  const request: { topic: string; partition?: number; records: AppendRecordMessage[]; stopOnError: boolean } = { topic: "", records: [], stopOnError: false };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Request.records) request.records.push(readRecord(reader.message()));
     else if (tag === Request.topic) request.topic = reader.string();

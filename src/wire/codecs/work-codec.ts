@@ -1,8 +1,16 @@
 /** The codecs of the Work stream. Its messages have several int64 for each job, and a generated codec makes an object for each of them. */
 
 import { queueLimits } from "../../base/limits.js";
+import type {
+  LeasedJobsMessage,
+  LeaseMessage,
+  SettlementMessage,
+  SettlementResultMessage,
+  WorkOpenMessage,
+  WorkRequest,
+  WorkResponse,
+} from "../generated/messages.js";
 import type { Init } from "../messages/messages.js";
-import type { LeasedJobsMessage, LeaseMessage, SettlementMessage, SettlementResult, WorkOpen, WorkRequest, WorkResponse } from "../messages/queue-messages.js";
 import type { Codec } from "../method.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
 import { encode, type Sink, varintSize, writeVarint } from "../protobuf/proto-writer.js";
@@ -109,7 +117,7 @@ function writeRequest(sink: Sink, { open, creditTotal, settlements = [], ping, l
   sink.bool(Request.leave, leave);
 }
 
-function readOpen(reader: ProtoReader): WorkOpen {
+function readOpen(reader: ProtoReader): WorkOpenMessage {
   const open = { queueId: 0, workerId: "", description: "", leaseMs: 0 };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Open.queueId) open.queueId = reader.integer();
@@ -263,8 +271,8 @@ function readLeasedJobs(reader: ProtoReader): LeasedJobsMessage {
   return jobs;
 }
 
-function readResult(reader: ProtoReader): SettlementResult {
-  const result: Draft<SettlementResult> = { id: 0, late: [], lost: [], settled: [], error: null, leader: null };
+function readResult(reader: ProtoReader): SettlementResultMessage {
+  const result: Draft<SettlementResultMessage> = { id: 0, late: [], lost: [], settled: [], error: null, leader: null };
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === Result.id) result.id = reader.integer();
     else if (isList(tag, Result.late)) reader.integers(tag, result.late);

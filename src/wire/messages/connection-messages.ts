@@ -1,16 +1,10 @@
-/** The messages of connection.proto. */
 import type { CredentialKind } from "../../base/access/access.js";
 import type { ConnectionDescription, ConnectionSubscription } from "../../base/connections/connection-description.js";
 import { QuireError } from "../../base/errors.js";
-import type { GeneratedMessage } from "./generated-message.js";
-
-export type ListConnectionsRequest = GeneratedMessage<"ListConnectionsRequest">;
-export type ListConnectionsResponse = GeneratedMessage<"ListConnectionsResponse">;
-export type CloseConnectionRequest = GeneratedMessage<"CloseConnectionRequest">;
-export type CloseConnectionResponse = GeneratedMessage<"CloseConnectionResponse">;
+import type { ConnectionMessage } from "../generated/messages.js";
 
 /** A description needs no conversion in the other direction, because the encoder leaves out its undefined fields. */
-export function connectionFrom(message: GeneratedMessage<"Connection"> | null): ConnectionDescription {
+export function connectionFrom(message: ConnectionMessage | null): ConnectionDescription {
   if (message === null) throw new QuireError("INTERNAL", "the broker's answer lacks the connection");
   const { id, nodeId, protocol, address, tls, user, credential, otherUsers, clientId, openedMs, openMs, bytesIn, bytesOut, requests } = message;
   return {

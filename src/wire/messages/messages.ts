@@ -1,5 +1,5 @@
 /**
- * The messages with hand-written codecs, including nested messages. Every message of the public protocol is deserialized by these rules:
+ * The messages with hand-written codecs, including nested messages. The build writes the types of all others to `../generated`. Every message of the public protocol is deserialized by these rules:
  * - A field that was not sent has a default value: 0, false, "", no bytes, an empty list, or null for a message.
  * - An `optional` field that was not sent is undefined instead.
  * - An int64 is a safe `number`.

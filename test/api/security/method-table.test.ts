@@ -6,7 +6,7 @@ import type { MethodDefinition } from "@grpc/proto-loader";
 import { type Lookup, onQueue, toConfigureQueue, toProgress } from "../../../src/api/security/needs.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { defaultQueueSettings } from "../../../src/base/queues/queue-settings.js";
-import type { ProgressMessage } from "../../../src/wire/messages/transaction-messages.js";
+import type { ProgressMessage } from "../../../src/wire/generated/messages.js";
 import { allMethods } from "../../support/all-methods.js";
 import { loadProto, protoRoot } from "../../support/load-proto.js";
 

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
 import { systemClock } from "../../../src/base/system-ports.js";
 import { MetadataStream } from "../../../src/client/connection/metadata-stream.js";
-import type { WatchMetadataRequest } from "../../../src/wire/messages/admin-messages.js";
+import type { WatchMetadataRequest } from "../../../src/wire/generated/messages.js";
 import type { Channel } from "../../../src/wire/transport.js";
 
 test("requests that change faster than the broker responds do not keep out its responses", () => {

@@ -3,7 +3,7 @@ import { EventEmitter } from "node:events";
 import { type TestContext, test } from "node:test";
 import { MetadataCache } from "../../../src/client/connection/metadata-cache.js";
 import { MetadataWatcher, type MetadataWatcherParts } from "../../../src/client/connection/metadata-watcher.js";
-import type { WatchMetadataRequest } from "../../../src/wire/messages/admin-messages.js";
+import type { WatchMetadataRequest } from "../../../src/wire/generated/messages.js";
 import { FakeClock, settle } from "../../support/fake-clock.js";
 
 function watching(context: TestContext) {

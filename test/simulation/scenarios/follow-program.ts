@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { Machine } from "../../../src/testing/kernel/machine.js";
 import { openServerStream } from "../../../src/wire/call.js";
-import type { FollowRequest, FollowResponse } from "../../../src/wire/messages/data-messages.js";
+import type { FollowRequest } from "../../../src/wire/generated/messages.js";
+import type { FollowResponse } from "../../../src/wire/messages/follow-response.js";
 import type { Init } from "../../../src/wire/messages/messages.js";
 import { fetchService } from "../../../src/wire/services.js";
 import { fromGrpcError } from "../../../src/wire/status.js";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { QuireError } from "../../../src/base/errors.js";
 import { Machine } from "../../../src/testing/kernel/machine.js";
 import { openBidi } from "../../../src/wire/call.js";
-import type { SendRequest, SendResponse } from "../../../src/wire/messages/data-messages.js";
+import type { SendRequest, SendResponse } from "../../../src/wire/generated/messages.js";
 import type { Init } from "../../../src/wire/messages/messages.js";
 import { produceService } from "../../../src/wire/services.js";
 import { fromGrpcError, fromStatus } from "../../../src/wire/status.js";

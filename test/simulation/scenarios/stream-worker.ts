@@ -2,8 +2,8 @@ import type { ClientDuplexStream } from "@grpc/grpc-js";
 import type { QuireError } from "../../../src/base/errors.js";
 import { openBidi } from "../../../src/wire/call.js";
 import { clientChannelOptions } from "../../../src/wire/channel-options.js";
+import type { JobMessage, JobResultMessage, StreamJobsRequest, StreamJobsResponse } from "../../../src/wire/generated/messages.js";
 import type { Init } from "../../../src/wire/messages/messages.js";
-import type { JobMessage, JobResult, StreamJobsRequest, StreamJobsResponse } from "../../../src/wire/messages/queue-messages.js";
 import { queueService } from "../../../src/wire/services.js";
 import { fromGrpcError, fromStatus } from "../../../src/wire/status.js";
 import type { SimBroker } from "../run/sim-broker.js";
@@ -41,7 +41,7 @@ export class StreamWorker {
   readonly #client: ScenarioClient;
   readonly #options: StreamWorkerOptions;
   /** The jobs without a verdict, with their results. */
-  readonly #held = new Map<string, Init<JobResult> | undefined>();
+  readonly #held = new Map<string, Init<JobResultMessage> | undefined>();
   #call: ClientDuplexStream<Init<StreamJobsRequest>, StreamJobsResponse> | undefined;
 
   constructor(scenario: Scenario, client: ScenarioClient, through: SimBroker, options: StreamWorkerOptions) {

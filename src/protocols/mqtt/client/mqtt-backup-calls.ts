@@ -1,6 +1,6 @@
 import { MQTT_LEVEL } from "../../../base/feature-level.js";
 import { type BackupClient, LeaderCalls } from "../../../client/backup/leader-calls.js";
-import type * as messages from "../../../wire/messages/backup-messages.js";
+import type * as messages from "../../../wire/generated/messages.js";
 import type { Init } from "../../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../../wire/method.js";
 import { backupService } from "../../../wire/services.js";

@@ -9,7 +9,7 @@ import { copyLimits } from "../../../base/records/copied-batch.js";
 import { MQTT_PARTITIONS } from "../../../base/topics/coordinator-topic.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
 import { checkReady } from "../../../server/routing/topics.js";
-import type * as messages from "../../../wire/messages/backup-messages.js";
+import type * as messages from "../../../wire/generated/messages.js";
 import type { Empty, Init } from "../../../wire/messages/messages.js";
 import { checkMqttEnabled } from "../model/check-mqtt-enabled.js";
 import { checkPage } from "../state/sessions/backup/saved-rows.js";

@@ -9,7 +9,7 @@ import { MQTT_LEVEL } from "../../../base/feature-level.js";
 import { limits, MIB } from "../../../base/limits.js";
 import { shown } from "../../../base/shown.js";
 import { checkReady } from "../../../server/routing/topics.js";
-import type * as wire from "../../../wire/messages/mqtt-messages.js";
+import type * as wire from "../../../wire/generated/messages.js";
 import { checkMqttEnabled } from "../model/check-mqtt-enabled.js";
 import { MQTT_ORDERS, MQTT_STATES, type MqttMessage } from "../model/descriptions.js";
 import type { StoredMessage } from "../model/message.js";

@@ -19,9 +19,9 @@ import type { TransactionResolution as TransactionResolutionValues } from "../..
 import type { TransactionSource as TransactionSourceValues } from "../../../wire/generated/apache/rocketmq/v2/TransactionSource.js";
 import type { ProtoGrpcType } from "../../../wire/generated/service.js";
 import { deserialize, generatedMethods, type MethodCodecs, typeNamed } from "../../../wire/generated-methods.js";
-import type { Decoded } from "../../../wire/messages/generated-message.js";
 import type { Init } from "../../../wire/messages/messages.js";
 import { type BidiMethod, type ServerStreamMethod, service, type UnaryMethod } from "../../../wire/method.js";
+import type { Decoded } from "./decoded.js";
 import { services, types } from "./descriptors.js";
 
 export type { Init };

@@ -1,6 +1,7 @@
 import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
 import { callUnary } from "../../../../src/wire/call.js";
-import { type JobMessage, OUTCOMES } from "../../../../src/wire/messages/queue-messages.js";
+import type { JobMessage } from "../../../../src/wire/generated/messages.js";
+import { OUTCOMES } from "../../../../src/wire/messages/queue-messages.js";
 import { queueService } from "../../../../src/wire/services.js";
 import type { HandlerCall } from "../../checkers/queues/handler-calls.js";
 import type { ClientLife } from "../sim-client.js";

@@ -1,7 +1,7 @@
 import { QuireError } from "../../../../src/base/errors.js";
 import type { TransactionId } from "../../../../src/base/transaction-id.js";
+import type { ProgressMessage } from "../../../../src/wire/generated/messages.js";
 import type { Init } from "../../../../src/wire/messages/messages.js";
-import type { ProgressMessage } from "../../../../src/wire/messages/transaction-messages.js";
 import { produceService, queueService, transactionService } from "../../../../src/wire/services.js";
 import { fromStatus } from "../../../../src/wire/status.js";
 import type { Instance } from "../../checkers/transactions/transaction-history.js";

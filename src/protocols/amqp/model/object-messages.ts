@@ -1,35 +1,32 @@
-/** The messages of amqp.proto, and their conversions for both sides. */
+/** Converts AMQP objects to the messages of amqp.proto and back. */
 
-import { QuireError } from "../../base/errors.js";
-import { isJsonObject } from "../../base/is-json-object.js";
-import { shown } from "../../base/shown.js";
-import { amqpLimits } from "../../protocols/amqp/model/amqp-limits.js";
-import type { AmqpKind, AmqpObject, AmqpQueueDescription, AmqpSpecs } from "../../protocols/amqp/model/descriptions.js";
-import type { FieldTable } from "../../protocols/amqp/model/field-table.js";
-import { ttlPeriod } from "../../protocols/amqp/model/queue-ttl.js";
-import { encodeTable, readTable } from "../../protocols/amqp/model/table-codec.js";
-import { jsonOfTable, tableOfJson } from "../../protocols/amqp/model/table-json.js";
-import type { BindingSpec, ExchangeType, FormerTtl, PolicySpec, QueueType } from "../../protocols/amqp/model/topology.js";
-import type { GeneratedMessage } from "./generated-message.js";
-import type { Init } from "./messages.js";
-
-export type AmqpObjectMessage = GeneratedMessage<"AmqpObject">;
-export type ListAmqpObjectsRequest = GeneratedMessage<"ListAmqpObjectsRequest">;
-export type ListAmqpObjectsResponse = GeneratedMessage<"ListAmqpObjectsResponse">;
-export type DeclareAmqpObjectRequest = GeneratedMessage<"DeclareAmqpObjectRequest">;
-export type DeleteAmqpObjectRequest = GeneratedMessage<"DeleteAmqpObjectRequest">;
-export type DeleteAmqpObjectResponse = GeneratedMessage<"DeleteAmqpObjectResponse">;
-export type PurgeAmqpQueueRequest = GeneratedMessage<"PurgeAmqpQueueRequest">;
-export type PurgeAmqpQueueResponse = GeneratedMessage<"PurgeAmqpQueueResponse">;
-export type ImportDefinitionsRequest = GeneratedMessage<"ImportDefinitionsRequest">;
-export type ImportDefinitionsResponse = GeneratedMessage<"ImportDefinitionsResponse">;
+import { QuireError } from "../../../base/errors.js";
+import { isJsonObject } from "../../../base/is-json-object.js";
+import { shown } from "../../../base/shown.js";
+import type {
+  AmqpArgumentsMessage,
+  AmqpBindingMessage,
+  AmqpExchangeMessage,
+  AmqpObjectMessage,
+  AmqpPolicyMessage,
+  AmqpQueueMessage,
+  AmqpVhostMessage,
+} from "../../../wire/generated/messages.js";
+import type { Init } from "../../../wire/messages/messages.js";
+import { amqpLimits } from "./amqp-limits.js";
+import type { AmqpKind, AmqpObject, AmqpQueueDescription, AmqpSpecs } from "./descriptions.js";
+import type { FieldTable } from "./field-table.js";
+import { ttlPeriod } from "./queue-ttl.js";
+import { encodeTable, readTable } from "./table-codec.js";
+import { jsonOfTable, tableOfJson } from "./table-json.js";
+import type { BindingSpec, ExchangeType, FormerTtl, PolicySpec, QueueType } from "./topology.js";
 
 interface Messages {
-  readonly vhost: GeneratedMessage<"AmqpVhost">;
-  readonly policy: GeneratedMessage<"AmqpPolicy">;
-  readonly exchange: GeneratedMessage<"AmqpExchange">;
-  readonly queue: GeneratedMessage<"AmqpQueue">;
-  readonly binding: GeneratedMessage<"AmqpBinding">;
+  readonly vhost: AmqpVhostMessage;
+  readonly policy: AmqpPolicyMessage;
+  readonly exchange: AmqpExchangeMessage;
+  readonly queue: AmqpQueueMessage;
+  readonly binding: AmqpBindingMessage;
 }
 
 /** An object as a list returns it. */
@@ -88,7 +85,7 @@ const READERS: { readonly [Kind in AmqpKind]: (message: Messages[Kind]) => Liste
 export const objectFrom = <Kind extends AmqpKind>(kind: Kind, message: AmqpObjectMessage): ListedObjects[Kind] =>
   READERS[kind]((message as unknown as Messages)[kind]);
 
-function tableFrom(given: GeneratedMessage<"AmqpArguments"> | null): FieldTable {
+function tableFrom(given: AmqpArgumentsMessage | null): FieldTable {
   if (given === null) return [];
   if (given.table.length === 0) return tableOfJson(parseObject(given.json, "arguments.json"));
   if (given.table.length <= amqpLimits.argumentsBytes) return readTable(given.table);

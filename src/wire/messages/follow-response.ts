@@ -1,0 +1,6 @@
+import type * as messages from "../generated/messages.js";
+
+export type FollowResponse = messages.FollowResponse & {
+  /** Only for the serializer: further records, as slices of `EncodedRecords.bytes`. */
+  readonly encodedRecords?: readonly Buffer[];
+};
