@@ -1,6 +1,5 @@
 import type { CallContext } from "../base/call-context.js";
 import { MIB } from "../base/limits.js";
-import { describeKafkaGroup } from "../protocols/kafka/service/kafka-group-admin.js";
 import * as routing from "../server/routing/describe-group.js";
 import { checkReady } from "../server/routing/topics.js";
 import type { DescribeGroupRequest, DescribeGroupResponse, GroupMemberMessage, GroupPartitionMessage } from "../wire/generated/messages.js";
@@ -8,6 +7,7 @@ import type { Init } from "../wire/messages/messages.js";
 import { statusBytes } from "../wire/status.js";
 import type { Edge } from "./edge.js";
 import { groupPartitionMessage, groupPlaceFrom, groupPlaceToken, namedGroup, summaryMessage } from "./group-messages.js";
+import { kafkaGroupsOf } from "./kafka-group-admin.js";
 import { fitting } from "./response-size.js";
 
 const MEMBERS_BYTES_MAX = MIB;
@@ -20,8 +20,10 @@ const PARTITION_BYTES = 100;
 export async function describeGroup(edge: Edge, request: DescribeGroupRequest, context: CallContext): Promise<Init<DescribeGroupResponse>> {
   const name = namedGroup(request);
   checkReady(edge.view);
-  const describe = request.kafkaGroup === undefined ? routing.describeGroup : describeKafkaGroup;
-  const description = await describe(edge, name, groupPlaceFrom(request.pageToken), context);
+  const after = groupPlaceFrom(request.pageToken);
+  const description = await (request.kafkaGroup === undefined
+    ? routing.describeGroup(edge, name, after, context)
+    : kafkaGroupsOf(edge).describe(name, after, context));
   const members = description.members.slice(0, fitting(description.members, MEMBERS_BYTES_MAX, bytesOfMember));
   const all = description.partitions.map((partition) => groupPartitionMessage(edge, partition));
   const partitions = all.slice(0, fitting(all, PARTITIONS_BYTES_MAX, bytesOfPartition));

@@ -12,6 +12,7 @@ import type { Audit } from "../server/security/audit.js";
 import type { Statistics } from "../server/statistics/statistics.js";
 import type { PartitionLeaderMessage, StatusMessage } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
+import type { KafkaGroupAdmin } from "./kafka-group-admin.js";
 
 export interface EdgeLimits extends CallLimits {
   readonly recordBytesMax: number;
@@ -26,6 +27,7 @@ export interface Edge extends Routing {
   readonly statistics: Pick<Statistics, "cluster" | "partitions" | "history">;
   readonly diskLimits: DiskLimits;
   readonly connections: LocalConnections;
+  readonly kafkaGroups?: KafkaGroupAdmin | undefined;
   readonly logger: Logger;
   /** For changes that the row of a method cannot recognise from the request alone. */
   readonly audit?: Audit | undefined;

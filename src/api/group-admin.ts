@@ -8,7 +8,6 @@ import { partitionNotFound, topicNotFound } from "../base/refusals.js";
 import type { Position } from "../core/broker/data-plane-port.js";
 import type { GroupInfo } from "../core/cluster/group-info.js";
 import type { ClusterView, TopicPartition } from "../core/cluster/view.js";
-import { deleteKafkaGroup, listKafkaGroups, resetKafkaOffsets } from "../protocols/kafka/service/kafka-group-admin.js";
 import * as routing from "../server/routing/change-group.js";
 import { topicsOf, visibleSummary } from "../server/routing/describe-group.js";
 import { summarizeGroups } from "../server/routing/list-groups.js";
@@ -19,6 +18,7 @@ import type { Empty, Init } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
 import { type Edge, partRefused } from "./edge.js";
 import { bytesOfName, listedTopics, namedGroup, summaryMessage } from "./group-messages.js";
+import { kafkaGroupsOf } from "./kafka-group-admin.js";
 import { decodePageToken, encodePageToken } from "./page-token.js";
 import { fitErrors, fitting, responseBytesMax } from "./response-size.js";
 import { count, integerOr, offsetField, partitionNumber, positionField, refuseField, required, topicName } from "./validate.js";
@@ -38,7 +38,7 @@ export async function listGroups(edge: Edge, request: ListGroupsRequest, context
   const after = decodePageToken(request.pageToken, prefix)?.after;
   checkReady(edge.view);
   if (request.kafka) {
-    const { groups, hasMore } = await listKafkaGroups(edge, { prefix, after, countMax: pageSize }, context);
+    const { groups, hasMore } = await kafkaGroupsOf(edge).list({ prefix, after, countMax: pageSize }, context);
     return { groups: groups.map(summaryMessage), nextPageToken: hasMore ? encodePageToken({ after: groups.at(-1)?.name ?? "", prefix }) : "" };
   }
   const found = edge.groups.groups().filter(({ name }) => name.startsWith(prefix) && (after === undefined || name > after) && maySee(context, "group", name));
@@ -56,8 +56,8 @@ const bytesOfSummary = (group: GroupInfo): number =>
   listedTopics(topicsOf(group)).reduce((sum, topic) => sum + bytesOfName(topic), group.name.length + filterBytes(group.filter) + 30);
 
 export async function deleteGroup(edge: Edge, request: DeleteGroupRequest, context: CallContext): Promise<Empty> {
-  const remove = request.kafkaGroup === undefined ? routing.deleteGroup : deleteKafkaGroup;
-  await remove(edge, namedGroup(request), context);
+  const group = namedGroup(request);
+  await (request.kafkaGroup === undefined ? routing.deleteGroup(edge, group, context) : kafkaGroupsOf(edge).delete(group, context));
   return {};
 }
 
@@ -72,8 +72,9 @@ export async function resetOffsets(edge: Edge, request: ResetOffsetsRequest, con
   // A topic without partition numbers also selects the partitions that were just added.
   await edge.topicLookup.catchUp(topics, context);
   const partitions = await edge.topicLookup.withNewest(topics, context, () => partitionsOf(edge.view, request));
-  const reset = request.kafkaGroup === undefined ? resetEach : resetKafkaOffsets;
-  return { answers: answersOf(edge, await reset(edge, { group, partitions, positionOf, metadata, validateOnly: request.validateOnly }, context)) };
+  const reset = { group, partitions, positionOf, metadata, validateOnly: request.validateOnly };
+  const results = await (request.kafkaGroup === undefined ? resetEach(edge, reset, context) : kafkaGroupsOf(edge).resetOffsets(reset, context));
+  return { answers: answersOf(edge, results) };
 }
 
 function parseMetadata({ topics, kafkaGroup }: ResetOffsetsRequest): Map<string, string> {

@@ -25,7 +25,7 @@ import { createServerEdge } from "./server-edge.js";
 import { SubscribeMemory } from "./subscribe-stream.js";
 import type { Tunnel } from "./tunnel.js";
 
-export interface PublicServerOptions extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "logger" | "audit" | "limits"> {
+export interface PublicServerOptions extends Pick<Edge, "completeness" | "statistics" | "diskLimits" | "kafkaGroups" | "logger" | "audit" | "limits"> {
   readonly routing: Routing;
   readonly methods: MethodTable;
   readonly connections: ConnectionRegistry;
@@ -62,11 +62,11 @@ export class PublicServer {
 
   constructor(options: PublicServerOptions) {
     this.#options = options;
-    const { routing, completeness, statistics, diskLimits, connections, logger, audit, limits, metrics, steps = [] } = options;
+    const { routing, completeness, statistics, diskLimits, kafkaGroups, connections, logger, audit, limits, metrics, steps = [] } = options;
     this.#server = options.createServer(publicServerOptions);
     const edgeMetrics = new EdgeMetrics(metrics);
     const pingClient = (address: string): number | undefined => this.#server.ping?.(address);
-    this.#edge = { ...routing, completeness, statistics, diskLimits, connections, logger, audit, limits, metrics: edgeMetrics, pingClient };
+    this.#edge = { ...routing, completeness, statistics, diskLimits, kafkaGroups, connections, logger, audit, limits, metrics: edgeMetrics, pingClient };
     const streams = new Map<string, number>();
     this.#limitCalls = limitCalls(limits, streams);
     const loggedIn: CallStep = ({ context }) => this.#server.loggedIn?.(context.caller.address);

@@ -65,6 +65,13 @@ export const leaderUnknown = (self: NodeId, name: string, { details, cause }: { 
     },
   );
 
+export const levelNotReached = (feature: string, { needed, featureLevel }: { readonly needed: number; readonly featureLevel: number }): QuireError =>
+  new QuireError(
+    "FEATURE_LEVEL_UNSUPPORTED",
+    `${feature} needs feature level ${needed}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`,
+    { details: { featureLevel: needed } },
+  );
+
 export const queuesNotEnabled = (featureLevel: number): QuireError =>
   new QuireError(
     "FEATURE_LEVEL_UNSUPPORTED",

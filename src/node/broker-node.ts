@@ -66,7 +66,10 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const tiers: LocalTiers | undefined = createTiers(context, { view, metadata, replicas: () => replicas });
   const replicas = createReplicaManager(context, { metadata, view, network, ownLeaderships, tiers, reconciler: () => controlPlane.reconciler, observer });
   const controlPlane = createControlPlane(context, { view, metadata, replicas, ownLeaderships, hasRoomAt });
-  const toCluster = { queueCluster: (): QueueCluster => queueCluster(routing, recordCodec), askLeaders: ownAskLeaders((): Routing => routing, linkCalls) };
+  const toCluster = {
+    queueCluster: (): QueueCluster => queueCluster(routing, recordCodec, protocols.only("servedQueues")),
+    askLeaders: ownAskLeaders((): Routing => routing, linkCalls),
+  };
   const dataPlane = createDataPlane(context, { view, metadata, producerUses: controlPlane.producerUses, replicas, hasRoomAt, ...toCluster });
   const groupsLogger = logger.child({ part: "groups" });
   const coordinator = new GroupCoordinator({ view, groups: view, admin: controlPlane.groups, clock, time: disk.time, logger: groupsLogger, metrics });
@@ -75,12 +78,22 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const tunnelStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
   // The pipes of AMQP and MQTT fill both directions too.
   const relayStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
-  const routing = createRequestRouting(context, { view, replicas, tiers, controlPlane, dataPlane, coordinator, peerStreams, relayStreams });
+  const routing = createRequestRouting(context, {
+    view,
+    replicas,
+    tiers,
+    controlPlane,
+    dataPlane,
+    coordinator,
+    peerStreams,
+    relayStreams,
+    protocols: () => protocols.all,
+  });
   observer?.routed?.(routing);
   const statistics = createStatistics(context, { view, replicas, dataPlane, routing, tiers, protocols: () => protocols.all, clientServer: () => clientServer });
   const protocols: RunningProtocols = startProtocols(context, { routing, replicas, statistics });
   const guards = createClientGuards(context, routing);
-  const clientServer: PublicServer = createClientServer(context, { routing, tunnelStreams, controlPlane, statistics, ...guards });
+  const clientServer: PublicServer = createClientServer(context, { routing, tunnelStreams, controlPlane, protocols, statistics, ...guards });
   addPartitionGauges(metrics, { view, replicas });
   addMoveGauges(metrics, view, controlPlane.controller);
   addStatisticsGauges(metrics, { view, traffic: dataPlane.traffic, statistics, clock });

@@ -5,9 +5,6 @@ import { Tunnel } from "../api/tunnel.js";
 import { limits } from "../base/limits.js";
 import { ForwardedCalls } from "../core/links/forwarded-calls.js";
 import type { PeerStreams } from "../core/links/peer-streams.js";
-import { amqpMethods } from "../protocols/amqp/service/amqp-methods.js";
-import { mqttMethods } from "../protocols/mqtt/service/mqtt-methods.js";
-import { halfMessageMethods } from "../protocols/rocketmq/service/half-message-methods.js";
 import type { ClientGuards } from "../server/listener/client-guards.js";
 import { auditChanges } from "../server/listener/grpc/audit-changes.js";
 import { authenticate } from "../server/listener/grpc/authenticate.js";
@@ -19,11 +16,13 @@ import type { BrokerContext } from "./broker-context.js";
 import { diskLimitsOf } from "./create-auto-balancer.js";
 import type { ControlPlane } from "./create-control-plane.js";
 import type { BrokerStatistics } from "./create-statistics.js";
+import type { RunningProtocols } from "./running-protocols.js";
 
 interface ClientServerParts extends ClientGuards {
   readonly routing: Routing;
   readonly tunnelStreams: PeerStreams;
   readonly controlPlane: ControlPlane;
+  readonly protocols: RunningProtocols;
   readonly statistics: BrokerStatistics;
 }
 
@@ -31,7 +30,7 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
   const { routing, tunnelStreams, controlPlane, statistics, logins, isRequired, allowPlaintext, authorizer, quotas, connections } = parts;
   const { config, listen, transport, logger, metrics, audit } = context;
   const { view } = routing;
-  const methods = createMethodTable([...amqpMethods, ...mqttMethods, ...halfMessageMethods]);
+  const methods = createMethodTable(parts.protocols.all.flatMap((protocol) => protocol.methods ?? []));
   const authorization = config.auth.mode === "off" ? [] : [authorize(authorizer, methods, routing)];
   const whenDisconnected = (address: string, closed: () => void): void => server.whenDisconnected(address, closed);
   const quotaStep = enforceQuotas(quotas, methods, whenDisconnected);
@@ -43,6 +42,7 @@ export function createClientServer(context: BrokerContext, parts: ClientServerPa
     completeness: controlPlane.completeness.survey,
     statistics: statistics.cluster,
     diskLimits: diskLimitsOf(config),
+    kafkaGroups: parts.protocols.only("kafkaGroups"),
     logger: logger.child({ part: "rpc" }),
     audit,
     listen,

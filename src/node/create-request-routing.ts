@@ -13,6 +13,7 @@ import type { PeerStreams } from "../core/links/peer-streams.js";
 import type { ReplicaManager } from "../core/replica/replica-ports.js";
 import { amqpConfig } from "../protocols/amqp/model/amqp-settings.js";
 import { mqttConfig } from "../protocols/mqtt/model/mqtt-settings.js";
+import type { RunningProtocol } from "../protocols/protocol.js";
 import { createRouting, type Routing } from "../server/routing/routing.js";
 import { RuleWaivers } from "../server/security/rule-waivers.js";
 import type { BrokerContext } from "./broker-context.js";
@@ -28,6 +29,8 @@ interface RequestRoutingParts {
   readonly coordinator: GroupCoordinator;
   readonly peerStreams: PeerStreams;
   readonly relayStreams: PeerStreams;
+  /** A function, because the protocols depend on the routing and start after it. */
+  readonly protocols: () => readonly RunningProtocol[];
 }
 
 /** The maximum time that a request waits for a leader while there is none. */
@@ -70,6 +73,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
       random,
       brokerMetrics: metrics,
       audit,
+      toDeleteTopic: (topic) => parts.protocols().flatMap((protocol) => protocol.toDeleteTopic?.(topic) ?? []),
       waivers: config.auth.strictRules ? undefined : new RuleWaivers(audit, logger.child({ part: "rules" })),
       suspendedRouteMs: amqpConfig(config).suspendedRouteMs,
     },

@@ -16,6 +16,13 @@ export class RunningProtocols {
     this.#names = installed.map(({ name }) => name);
   }
 
+  /** Returns a member that at most one protocol has. */
+  only<Key extends "kafkaGroups" | "servedQueues">(key: Key): RunningProtocol[Key] | undefined {
+    const found = this.all.filter((protocol) => protocol[key] !== undefined);
+    assert(found.length <= 1, "only one protocol has the member");
+    return found[0]?.[key];
+  }
+
   named(name: string): RunningProtocol {
     const running = this.all[this.#names.indexOf(name)];
     assert(running !== undefined, "the protocol is installed");

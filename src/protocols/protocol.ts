@@ -1,6 +1,11 @@
 /** The interface between a broker and its protocols. README.md says how to add one. */
+
+import type { KafkaGroupAdmin } from "../api/kafka-group-admin.js";
+import type { MethodRow } from "../api/method-row.js";
+import type { Permission } from "../base/access/access.js";
 import type { Logger, Metrics } from "../base/ports.js";
 import type { RecordCodec } from "../core/broker/formats/record-codec.js";
+import type { ServedQueueCluster } from "../core/broker/queues/queues-port.js";
 import type { TopicSettings } from "../core/cluster/view.js";
 import type { ReplicaManager } from "../core/replica/replica-ports.js";
 import type { Config } from "../server/config/settings.js";
@@ -33,6 +38,8 @@ export interface Host {
 
 /** A protocol on one broker. */
 export interface RunningProtocol {
+  /** Its RPCs. */
+  readonly methods?: readonly MethodRow[];
   /** Called only if the protocol's port is on. Load the listener with `import()`, so that other brokers do not pay for it. */
   listen(parts: ListenerParts & GrpcListenerParts): Promise<Listener>;
   /** Returns the listener of a second port, which is not advertised to clients, or undefined if that port is off. */
@@ -43,6 +50,12 @@ export interface RunningProtocol {
   report?(): object | Promise<object>;
   /** Derives problems from the reports of all brokers. */
   readonly problems?: FindProblems;
+  /** Returns the permissions that the deletion of a topic needs, because the protocol keeps its state there. */
+  toDeleteTopic?(topic: string): readonly Permission[];
+  /** For the protocol whose queues are served by queue groups. */
+  readonly servedQueues?: ServedQueueCluster;
+  /** For Kafka, because GroupService has fields for its groups. */
+  readonly kafkaGroups?: KafkaGroupAdmin;
   /** Called after the listeners have stopped, while other brokers can still be reached. */
   stop?(): void;
 }

@@ -8,7 +8,7 @@ export type Operation = (typeof OPERATIONS)[number];
 export const CORE_RESOURCES = ["topic", "group", "producer", "cluster"] as const;
 export type CoreResource = (typeof CORE_RESOURCES)[number];
 
-/** The AMQP objects, from feature level 9 on. base/amqp/amqp-permissions.ts explains their names. */
+/** The AMQP objects, from feature level 9 on. scoped-rule-names.ts explains their names. */
 export const AMQP_RESOURCES = ["vhost", "exchange", "queue"] as const;
 
 /** `mqtt` covers MQTT topics, from feature level 9 on. Its rules have filters, which security/name-rules.ts evaluates. */

@@ -1,13 +1,12 @@
 /** The names of resources in access rules. A final `*` makes a name a prefix. Another `*` is refused, because it would look like a pattern, and be none. */
 
-import { amqpLimits } from "../../protocols/amqp/model/amqp-limits.js";
-import { amqpNotEnabled } from "../../protocols/amqp/model/amqp-refusals.js";
-import { filterProblem, isShared, sizeProblem } from "../../protocols/mqtt/model/names.js";
 import { QuireError } from "../errors.js";
 import { AMQP_LEVEL, KAFKA_LEVEL, MQTT_LEVEL } from "../feature-level.js";
 import { limits } from "../limits.js";
+import { levelNotReached } from "../refusals.js";
 import { type AccessRule, isCoreResource, type Resource } from "./access.js";
 import { isDeviceName } from "./access-names.js";
+import { filterProblem, isShared, levelsProblem } from "./level-filters.js";
 
 const TOPIC = /^[A-Za-z0-9._-]*$/;
 /** Kafka's group ids and transactional ids are any text. Control characters separate the fields of a rule's key. */
@@ -16,6 +15,8 @@ const BEFORE_KAFKA_LEVEL = /^[a-z0-9._*-]*$/;
 
 /** All rules together must fit into a snapshot of the cluster metadata. */
 const FILTER_BYTES_MAX = 512;
+/** A virtual host and a name of 255 bytes each, and the colon between them. */
+const SCOPED_NAME_BYTES_MAX = 511;
 
 /** Returns why a text cannot be the filter of a rule for the resource `mqtt`, or undefined. */
 export function ruleFilterProblem(filter: string): string | undefined {
@@ -26,7 +27,7 @@ export function ruleFilterProblem(filter: string): string | undefined {
   if (isShared(filter)) return "begins with $share; a shared subscription needs one rule for its filter and one for its group";
   // With `%u-%c`, the user `a` could choose a client id that gives it the names of the user `a-b`.
   if (/[^/]%[uc]|%[uc][^/]/.test(filter)) return "has %u or %c in a part of a level";
-  return filterProblem(filter) ?? sizeProblem(filter);
+  return filterProblem(filter) ?? levelsProblem(filter);
 }
 
 export function isRuleName(resource: Resource, name: string): boolean {
@@ -36,17 +37,17 @@ export function isRuleName(resource: Resource, name: string): boolean {
   // Without the colon after its virtual host, a name would match nothing, or other virtual hosts. A virtual host has no colon.
   if ((resource === "exchange" || resource === "queue") && name !== "*" && !name.includes(":")) return false;
   if (resource === "vhost" && name.includes(":")) return false;
-  const bytesMax = isCoreResource(resource) ? limits.topicNameLength : 2 * amqpLimits.nameBytes + 1;
+  const bytesMax = isCoreResource(resource) ? limits.topicNameLength : SCOPED_NAME_BYTES_MAX;
   return name !== "" && Buffer.byteLength(stem) <= bytesMax && (resource === "topic" ? TOPIC : TEXT).test(stem);
 }
 
 /** A broker of an earlier release could not remove a rule with a name that it refuses. @throws QuireError FEATURE_LEVEL_UNSUPPORTED */
 export function checkRuleNamesAtLevel(rules: readonly AccessRule[], featureLevel: number): void {
   if (featureLevel < MQTT_LEVEL && rules.some(({ resource, principal }) => resource === "mqtt" || isDeviceName(principal.slice("user:".length)))) {
-    const message = `a rule for MQTT topics or for devices needs feature level ${MQTT_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`;
-    throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: MQTT_LEVEL } });
+    throw levelNotReached("a rule for MQTT topics or for devices", { needed: MQTT_LEVEL, featureLevel });
   }
-  if (featureLevel < AMQP_LEVEL && !rules.every(({ resource }) => isCoreResource(resource))) throw amqpNotEnabled(featureLevel);
+  if (featureLevel < AMQP_LEVEL && !rules.every(({ resource }) => isCoreResource(resource)))
+    throw levelNotReached("AMQP", { needed: AMQP_LEVEL, featureLevel });
   const rule = featureLevel < KAFKA_LEVEL ? rules.find(({ name }) => !BEFORE_KAFKA_LEVEL.test(name)) : undefined;
   if (rule === undefined) return;
   throw new QuireError(

@@ -1,9 +1,12 @@
+import { withParts } from "../../api/method-row.js";
 import { hostNameOf } from "../../base/address.js";
 import type { Listener, ManagementParts } from "../../server/listener/listener.js";
 import type { Host, Protocol } from "../protocol.js";
 import { AMQP_MANAGEMENT, amqpConfig } from "./model/amqp-settings.js";
+import { amqpMethods } from "./service/amqp-methods.js";
 import { addAmqpMetrics } from "./service/amqp-metrics.js";
 import type { AmqpRouting } from "./service/amqp-routing.js";
+import { servedQueues } from "./service/stored/served-queues.js";
 
 export const amqpProtocol: Protocol = {
   name: "amqp",
@@ -12,11 +15,13 @@ export const amqpProtocol: Protocol = {
     const routing: AmqpRouting = host.routing;
     addAmqpMetrics(metrics, routing, () => statistics.own.latest()?.queues ?? []);
     return {
+      methods: withParts(routing, amqpMethods),
       async listen(parts) {
         const { AmqpListener } = await import("./listener/amqp-listener.js");
         return new AmqpListener({ ...parts, routing, settings: amqpConfig(config) });
       },
       listenForManagement: (parts) => listenForManagement(host, routing, parts),
+      servedQueues: servedQueues(routing),
       stop: () => routing.amqp.temporary.close(),
     };
   },

@@ -3,6 +3,7 @@ import type { Listener, ListenerParts } from "../../server/listener/listener.js"
 import type { Host, Protocol } from "../protocol.js";
 import { kafkaConfig } from "./model/kafka-settings.js";
 import { askLags } from "./service/ask-lags.js";
+import { deleteKafkaGroup, describeKafkaGroup, listKafkaGroups, resetKafkaOffsets } from "./service/kafka-group-admin.js";
 import { KafkaGroupLags } from "./service/kafka-group-lags.js";
 import { addKafkaLagGauges } from "./service/kafka-lag-gauges.js";
 
@@ -16,6 +17,12 @@ export const kafkaProtocol: Protocol = {
     addKafkaLagGauges(metrics, () => statistics.own.latest() && lags.latest, clock);
     return {
       listen: (parts) => listen(host, parts),
+      kafkaGroups: {
+        list: (...call) => listKafkaGroups(routing, ...call),
+        describe: (...call) => describeKafkaGroup(routing, ...call),
+        delete: (...call) => deleteKafkaGroup(routing, ...call),
+        resetOffsets: (...call) => resetKafkaOffsets(routing, ...call),
+      },
       report: async () => ({ kafkaGroups: (await lags.measure()).groups }),
     };
   },

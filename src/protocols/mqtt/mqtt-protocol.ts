@@ -1,11 +1,14 @@
+import { withParts } from "../../api/method-row.js";
 import { hostNameOf } from "../../base/address.js";
 import type { Listener, ListenerParts } from "../../server/listener/listener.js";
 import type { Host, Protocol } from "../protocol.js";
 import { mqttConfig } from "./model/mqtt-settings.js";
 import { FormerExpiry } from "./service/mappings/former-expiry.js";
+import { mqttMethods } from "./service/mqtt-methods.js";
 import { addMqttMetrics } from "./service/mqtt-metrics.js";
 import { mqttProblems } from "./service/mqtt-problems.js";
 import type { MqttRouting } from "./service/mqtt-routing.js";
+import { toDeleteTopic } from "./service/to-delete-topic.js";
 
 export const mqttProtocol: Protocol = {
   name: "mqtt",
@@ -13,10 +16,12 @@ export const mqttProtocol: Protocol = {
     const routing: MqttRouting = host.routing;
     addMqttMetrics(host.metrics, routing);
     return {
+      methods: withParts(routing, mqttMethods),
       listen: (parts) => listen(host, routing, parts),
       startJob: () => new FormerExpiry(routing),
       report: () => ({ mqtt: routing.mqtt.operator.local.report() }),
       problems: mqttProblems,
+      toDeleteTopic: (topic) => toDeleteTopic(routing.view, topic),
       stop: () => routing.mqtt.close(),
     };
   },

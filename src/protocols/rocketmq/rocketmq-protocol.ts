@@ -1,8 +1,10 @@
+import { withParts } from "../../api/method-row.js";
 import type { GrpcListenerParts, Listener, ListenerParts } from "../../server/listener/listener.js";
 import type { Host, Protocol } from "../protocol.js";
 import { rocketmqConfig } from "./model/rocketmq-settings.js";
 import { askProducers } from "./service/ask-producers.js";
 import { countsByTopic } from "./service/half-message-counts.js";
+import { halfMessageMethods } from "./service/half-message-methods.js";
 import { addHalfMessageMetrics } from "./service/half-message-metrics.js";
 import { halfMessageProblems } from "./service/half-message-problems.js";
 import type { RocketmqRouting } from "./service/rocketmq-routing.js";
@@ -15,6 +17,7 @@ export const rocketmqProtocol: Protocol = {
     halfMessages.ask = (at, messages) => askProducers(routing, at, messages);
     addHalfMessageMetrics(host.metrics, halfMessages);
     return {
+      methods: withParts(routing, halfMessageMethods),
       listen: (parts) => listen(host, routing, parts),
       report: () => ({ halfMessages: countsByTopic(halfMessages.report()) }),
       problems: halfMessageProblems,

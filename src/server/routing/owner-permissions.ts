@@ -5,27 +5,22 @@
  * they stay, for the users who may make the owner's call. The controller refuses those without such an equal: see base/queues/served-queue-guards.ts.
  */
 import { type Permission, waivable } from "../../base/access/access.js";
+import { onQueue } from "../../base/access/scoped-rule-names.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
+import type { ScopedName } from "../../base/queues/served-queue.js";
 import { droppingSetting, servedQueueCommand, servesQueue } from "../../base/queues/served-queue-guards.js";
 import { shortensRetention } from "../../base/topics/cleanup.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { ClusterView, TopicChange } from "../../core/cluster/view.js";
-import { onQueue } from "../../protocols/amqp/model/amqp-permissions.js";
-import type { AmqpName, StoredQueueInfo } from "../../protocols/amqp/model/topology.js";
-import { DEFAULT_MQTT_TOPIC } from "../../protocols/mqtt/model/mapping.js";
 
-export const queueOwning = (view: ClusterView, topic: string): StoredQueueInfo | undefined => view.amqp.queuesOfTopic(topic).find(({ ownsTopic }) => ownsTopic);
+export const queueOwning = (view: ClusterView, topic: string) => view.amqp.queuesOfTopic(topic).find(({ ownsTopic }) => ownsTopic);
 
-const like = (verb: "delete" | "purge", part: string, queue: AmqpName): Permission => ({
+const like = (verb: "delete" | "purge", part: string, queue: ScopedName): Permission => ({
   ...waivable(onQueue(verb === "purge" ? "read" : "delete", queue)),
   why: `${servesQueue(part, queue)}, so the call needs the permission of "${servedQueueCommand(verb, queue)}"`,
 });
 
 export function toDeleteOwnedTopic(view: ClusterView, topic: string): Permission[] {
-  if (topic === DEFAULT_MQTT_TOPIC && view.mqtt.defaultPartitions > 0) {
-    const why = `topic ${topic} holds MQTT's backlogs and retained messages, which "quire mqtt" deletes`;
-    return [waivable({ operation: "alter", resource: "cluster", name: "", why })];
-  }
   const queue = queueOwning(view, topic);
   return queue === undefined ? [] : [like("delete", `topic ${topic}`, queue)];
 }

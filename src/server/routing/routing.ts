@@ -1,3 +1,4 @@
+import type { Permission } from "../../base/access/access.js";
 import { WRITER_OWNER } from "../../base/access/producer-owner.js";
 import { type Clock, type ClusterTime, type Metrics, noOpMetrics, type Random } from "../../base/ports.js";
 import type { DataPlane } from "../../core/broker/data-plane-port.js";
@@ -53,6 +54,8 @@ export interface LocalBroker {
   readonly audit?: Audit | undefined;
   /** Present unless `auth.strictRules` is set. */
   readonly waivers?: RuleWaivers | undefined;
+  /** See `RunningProtocol.toDeleteTopic`. */
+  readonly toDeleteTopic?: ((topic: string) => readonly Permission[]) | undefined;
   /** See `amqp.suspendedRouteMs`. */
   readonly suspendedRouteMs?: number;
   /** Connects the temporary queues of AMQP with other brokers. */
@@ -126,6 +129,7 @@ export function createRouting(
     administrators: broker.administrators ?? [],
     brokerMetrics: broker.brokerMetrics ?? noOpMetrics,
     waivers: broker.waivers,
+    toDeleteTopic: broker.toDeleteTopic,
     suspendedRouteMs: broker.suspendedRouteMs ?? 0,
     authorRights: new AuthorRights({
       view,

@@ -90,7 +90,7 @@ export async function updateTopic(routing: Routing, name: string, change: TopicC
 /** Deletes a topic. Then waits for at most `VISIBLE_MS_MAX` until this broker's cluster view no longer shows the topic, and briefly for the others. */
 export async function deleteTopic(routing: Routing, name: string, context: CallContext, onlyId?: string): Promise<void> {
   const { view, admin, forwarder } = routing;
-  if (context.permissions !== undefined) checkPermissions(context.permissions, toDeleteOwnedTopic(view, name));
+  if (context.permissions !== undefined) checkPermissions(context.permissions, [...(routing.toDeleteTopic?.(name) ?? []), ...toDeleteOwnedTopic(view, name)]);
   const topicId = view.topic(name)?.topicId;
   await forwarder.run(context, {
     to: "controller",

@@ -1,8 +1,8 @@
 import { implied, type Permission } from "../../base/access/access.js";
 import type { Author } from "../../base/access/authors.js";
 import { hasDenials } from "../../base/access/check-permissions.js";
+import { isShared, withoutShare } from "../../base/access/level-filters.js";
 import type { ClusterView } from "../../core/cluster/view.js";
-import { isShared, withoutShare } from "../../protocols/mqtt/model/names.js";
 import { isRemoved, rulesOfAuthor } from "./author-rights.js";
 import { allowsName, type Placeholders, placeholdersOf } from "./name-rules.js";
 import type { SessionCall } from "./session-call.js";

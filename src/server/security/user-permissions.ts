@@ -1,10 +1,10 @@
 import { type AccessRule, allows, implied, type Permission, type Permissions, principalsOf, type RuleLists } from "../../base/access/access.js";
+import { isShared, withoutShare } from "../../base/access/level-filters.js";
 import type { Caller } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import { onAbort } from "../../base/on-abort.js";
 import type { IdentityView } from "../../core/cluster/access-info.js";
-import { isShared, withoutShare } from "../../protocols/mqtt/model/names.js";
 import { allowsName, deniesPartOf, placeholdersOf } from "./name-rules.js";
 import { roleDenials } from "./role-denials.js";
 import { findRules } from "./rule-index.js";

@@ -325,12 +325,14 @@ export interface ServedQueueCluster {
   deleteClosedQueue(group: QueueGroupInfo, closure: Closure): Promise<void>;
 }
 
-export interface QueueCluster extends ServedQueueCluster {
+export interface QueueCluster {
   /** Appends records to the dead-letter topic of a group, and creates the topic if it is missing. */
   writeDeadLetters(group: QueueGroupInfo, partition: number, records: readonly Omit<DecodedRecord, "timestampDeltaMs">[]): Promise<void>;
   /** Returns PERMISSION_DENIED if no author of the schedule may write its topic. */
   scheduleRefusal(schedule: ScheduleInfo): QuireError | undefined;
   askFlows<Kind extends FlowKind>(request: FlowRequest<Kind> & { readonly kind: Kind }): Promise<FlowAnswer<Kind>>;
+  /** Undefined in a build without a protocol whose queues are served by groups. */
+  readonly served: ServedQueueCluster | undefined;
   /** Asks the controller for shares of the group's limits. */
   borrow(group: number, demands: readonly Demand[]): Promise<readonly Loan[]>;
   /** Asks the controller for permits of the group's tenants. Returns one answer for each report. */

@@ -1,3 +1,4 @@
+import { FILTER_LEVELS_MAX } from "../../../base/access/level-filters.js";
 import { assert } from "../../../base/assert.js";
 import { KIB, MIB } from "../../../base/limits.js";
 
@@ -5,7 +6,7 @@ import { KIB, MIB } from "../../../base/limits.js";
 export const mqttLimits = {
   /** A name or a filter, in UTF-8. */
   nameBytes: 4 * KIB,
-  nameLevels: 64,
+  nameLevels: FILTER_LEVELS_MAX,
   clientIdBytes: 512,
   subscriptionsPerSession: 1_000,
   /** The approximate memory of all filters of a session. */

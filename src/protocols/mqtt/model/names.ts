@@ -1,22 +1,13 @@
 /** MQTT's topic names and topic filters (section 4.7 of both standards). Quire calls them names and filters, because a topic is a log. */
+import { levelsProblem } from "../../../base/access/level-filters.js";
 import { mqttLimits } from "./mqtt-limits.js";
 
-const SHARE = "$share/";
+export { filterProblem, isShared, withoutShare } from "../../../base/access/level-filters.js";
 
 /** Returns why a text is no name by the standard, or undefined. */
 export function nameProblem(name: string): string | undefined {
   if (name === "") return "is empty";
   return /[+#\0]/.test(name) ? "contains +, # or NUL" : undefined;
-}
-
-/** Returns why a text is no filter by the standard, or undefined. Accepts `$share/GROUP/FILTER`. */
-export function filterProblem(text: string): string | undefined {
-  if (text.includes("\0")) return "contains NUL";
-  if (isShared(text) && !/^\$share\/[^/+#]+\//.test(text)) return "must have the form $share/GROUP/FILTER, without + or # in GROUP";
-  const filter = withoutShare(text);
-  if (filter === "") return "is empty";
-  if (/[^/][+#]|\+[^/]/.test(filter)) return "has a wildcard that is not a whole level";
-  return /#./s.test(filter) ? "has # before its end" : undefined;
 }
 
 /** Returns why a name or a filter exceeds Quire's limits, or undefined. */
@@ -25,15 +16,10 @@ export function sizeProblem(text: string): string | undefined {
   if (text.length < nameLevels) return undefined;
   const bytes = Buffer.byteLength(text);
   if (bytes > nameBytes) return `has ${bytes} bytes; the limit is ${nameBytes}`;
-  const levels = text.split("/").length;
-  return levels > nameLevels ? `has ${levels} levels; the limit is ${nameLevels}` : undefined;
+  return levelsProblem(text);
 }
 
-export const isShared = (filter: string): boolean => filter.startsWith(SHARE);
-
-/** Returns FILTER of `$share/GROUP/FILTER`, and other filters unchanged. The functions below take filters in this form. */
-export const withoutShare = (filter: string): string => (isShared(filter) ? filter.slice(filter.indexOf("/", SHARE.length) + 1) : filter);
-
+/** The functions below take filters without `$share/GROUP/`. */
 export const hasWildcard = (filter: string): boolean => filter.endsWith("#") || filter.includes("+");
 
 /** A filter that begins with a wildcard matches no name that begins with `$`. */

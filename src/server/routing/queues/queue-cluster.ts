@@ -5,14 +5,10 @@ import { plainHeader } from "../../../base/records/record-batch.js";
 import { mayHaveLargeRecords } from "../../../base/topics/size-limits.js";
 import type { RecordCodec } from "../../../core/broker/formats/record-codec.js";
 import { LOAN_MS } from "../../../core/broker/queues/limit-borrower.js";
-import type { QueueCluster } from "../../../core/broker/queues/queues-port.js";
+import type { QueueCluster, ServedQueueCluster } from "../../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
-import { describeObject } from "../../../protocols/amqp/model/amqp-refusals.js";
-import { messageOfRecord } from "../../../protocols/amqp/model/message-record.js";
-import { sendDeadLetters } from "../../../protocols/amqp/service/dead-letters/send-dead-letters.js";
 import { append, type PlainRecord } from "../append.js";
 import type { Routing } from "../routing.js";
-import { ownSessionCall } from "../streams/own-session-call.js";
 import { createTopic } from "../topics.js";
 import { askFlows } from "./flows.js";
 import { askController } from "./peer-requests.js";
@@ -22,7 +18,7 @@ const FLOWS_MS = 3_000;
 const WRITE_MS = 10_000;
 
 /** Lets the queue groups of this broker reach the rest of the cluster. */
-export const queueCluster = (routing: Routing, codec: RecordCodec): QueueCluster => ({
+export const queueCluster = (routing: Routing, codec: RecordCodec, served: ServedQueueCluster | undefined): QueueCluster => ({
   async writeDeadLetters(group, origin, letters) {
     const refusal = deadLetterRefusal(routing, group);
     if (refusal !== undefined) throw refusal;
@@ -37,28 +33,7 @@ export const queueCluster = (routing: Routing, codec: RecordCodec): QueueCluster
   },
   scheduleRefusal: (schedule) => scheduleRefusal(routing, schedule),
   askFlows: (request) => askFlows(routing, request, ownCall(countdown(routing.clock, FLOWS_MS))),
-  async awaitDeadLetters({ amqp }) {
-    return (await (amqp && routing.amqp.topology.queue(amqp))?.awaitDeadLetters?.(ownSessionCall())) ?? true;
-  },
-  async expireQueue({ id, topic }) {
-    const queue = routing.view.amqp.queuesOfTopic(topic).find(({ group }) => group === id);
-    const call = { ...ownSessionCall(), remainingMs: countdown(routing.clock, WRITE_MS) };
-    if (queue !== undefined) await routing.amqp.topology.deleteQueue(queue, { ifUnused: false, ifEmpty: false, id: queue.id }, { call, connection: undefined });
-  },
-  async deleteClosedQueue({ id, topic }, closure) {
-    const queue = routing.view.amqp.queuesOfTopic(topic).find(({ group }) => group === id);
-    const call = { ...ownSessionCall(), remainingMs: countdown(routing.clock, WRITE_MS) };
-    if (queue !== undefined)
-      await routing.amqp.topology.deleteQueue(queue, { ifUnused: false, ifEmpty: false, id: queue.id, closure }, { call, connection: undefined });
-  },
-  async routeDeadLetters(served, letters) {
-    // The route and its authors must be of one version of the metadata, which may have changed while the letters were read.
-    const queue = routing.view.amqp.queue(served);
-    if (queue?.rules.deadLetterExchange === undefined)
-      throw new QuireError("NOT_READY", `the dead-letter route of ${describeObject("queue", served)} has changed`);
-    const dying = letters.map(({ record, reason, reached }) => ({ message: messageOfRecord(record, queue.name), reason, reached }));
-    return await sendDeadLetters(routing, queue, queue.rules, dying);
-  },
+  served,
   borrowPermits: (group, reports) => askController(routing, { kind: "permits", group, reports }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
   borrow: (group, demands) => askController(routing, { kind: "borrow", group, demands }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
 });

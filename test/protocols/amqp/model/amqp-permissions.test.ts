@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type AccessRule, allows } from "../../../../src/base/access/access.js";
 import { checkRuleNamesAtLevel, isRuleName } from "../../../../src/base/access/rule-names.js";
+import { onQueue, ruleNameOf } from "../../../../src/base/access/scoped-rule-names.js";
 import { AMQP_LEVEL } from "../../../../src/base/feature-level.js";
-import { onExchange, onQueue, ruleNameOf } from "../../../../src/protocols/amqp/model/amqp-permissions.js";
+import { onExchange } from "../../../../src/protocols/amqp/model/amqp-permissions.js";
 import { aclsOf } from "../../../../src/protocols/kafka/listener/admin/access/acl.js";
 
 const rule = (name: string): AccessRule => ({ principal: "user:ada", deny: false, operation: "all", resource: "queue", name });

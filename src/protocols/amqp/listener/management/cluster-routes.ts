@@ -1,5 +1,6 @@
 /** The overview, health checks, connections and consumers. */
 import type { Permission } from "../../../../base/access/access.js";
+import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { portOf, splitAddress } from "../../../../base/address.js";
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import type { ConnectionDescription, ConnectionSelection } from "../../../../base/connections/connection-description.js";
@@ -7,7 +8,7 @@ import { connectionNotFound } from "../../../../base/connections/connection-id.j
 import { type ConnectionPlace, placeOf } from "../../../../base/connections/connection-query.js";
 import { audited } from "../../../../server/routing/audited.js";
 import { closeConnection, listConnections } from "../../../../server/routing/connections.js";
-import { onQueue, onVhost } from "../../model/amqp-permissions.js";
+import { onVhost } from "../../model/amqp-permissions.js";
 import type { AmqpQueueStatus } from "../../model/descriptions.js";
 import { describeQueues } from "../../service/definitions/describe-queues.js";
 import { listObjects } from "../../service/definitions/list-objects.js";

@@ -1,5 +1,5 @@
+import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { audited } from "../../../../server/routing/audited.js";
-import { onQueue } from "../../model/amqp-permissions.js";
 import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
 import { queueJson } from "../../model/definitions-json.js";
 import type { AmqpQueueDescription } from "../../model/descriptions.js";

@@ -2,6 +2,7 @@
 import type { AccessRule, Operation } from "../../../../base/access/access.js";
 import { isStoredName } from "../../../../base/access/access-names.js";
 import { isRuleName } from "../../../../base/access/rule-names.js";
+import { ruleNameOf } from "../../../../base/access/scoped-rule-names.js";
 import { groupBy } from "../../../../base/algorithms/group-by.js";
 import { QuireError } from "../../../../base/errors.js";
 import { accessLimits } from "../../../../base/limits.js";
@@ -11,7 +12,7 @@ import { changeAccess } from "../../../../server/routing/access.js";
 import { importedVerifier, isOfEmptyPassword, readSaltedHash, type SaltedHash, saltedHashOf } from "../../../../server/security/logins/imported-password.js";
 import { keyDerivations } from "../../../../server/security/logins/key-derivations.js";
 import { sourceOf } from "../../../../server/security/logins/source-of.js";
-import { onExchange, onVhost, ruleNameOf } from "../../model/amqp-permissions.js";
+import { onExchange, onVhost } from "../../model/amqp-permissions.js";
 import type { FileEntry } from "../../model/definitions-file.js";
 import { type Decision, type Importing, joined, type Step, skipped } from "./import-step.js";
 import { patternNames } from "./pattern-names.js";

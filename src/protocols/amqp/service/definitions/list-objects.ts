@@ -1,7 +1,8 @@
 /** The objects that a caller may describe. A caller that may not describe a virtual host sees none of its objects. */
 import type { Permission } from "../../../../base/access/access.js";
+import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import type { CallContext } from "../../../../base/call-context.js";
-import { onExchange, onQueue, onVhost } from "../../model/amqp-permissions.js";
+import { onExchange, onVhost } from "../../model/amqp-permissions.js";
 import { vhostNotFound } from "../../model/amqp-refusals.js";
 import type { AmqpKind, AmqpSpecs } from "../../model/descriptions.js";
 import type { AmqpQueue } from "../amqp-queue.js";

@@ -1,11 +1,12 @@
 /** Imports virtual hosts, policies, exchanges, queues and bindings. A dry run makes the same checks as a declaration, as far as they need no change. */
 
 import type { Permission } from "../../../../base/access/access.js";
+import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { QuireError } from "../../../../base/errors.js";
 import { AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
 import { shown } from "../../../../base/shown.js";
 import { sortedJson } from "../../../../base/sorted-json.js";
-import { onExchange, onQueue, onVhost } from "../../model/amqp-permissions.js";
+import { onExchange, onVhost } from "../../model/amqp-permissions.js";
 import { amqpQueueNotFound, exchangeNotFound, vhostNotFound } from "../../model/amqp-refusals.js";
 import { defaultQueueTypeOf, type FileEntry } from "../../model/definitions-file.js";
 import { bindingName, isBuiltIn } from "../../model/descriptions.js";

@@ -1,7 +1,8 @@
 /** The permissions that each kind of route needs. Declarations and moves share them. Pure. */
 
 import { implied, type Permission } from "../../../../base/access/access.js";
-import { onExchange, onQueue } from "../../model/amqp-permissions.js";
+import { onQueue } from "../../../../base/access/scoped-rule-names.js";
+import { onExchange } from "../../model/amqp-permissions.js";
 import { fieldOf } from "../../model/field-table.js";
 import type { AmqpName, AmqpQueueSpec, BindingSpec, PolicySpec } from "../../model/topology.js";
 import type { AmqpView } from "../../state/amqp-info.js";

@@ -1,9 +1,9 @@
 /** Checks the authors of routes while messages move. */
 import { implied, type Permission } from "../../../../base/access/access.js";
 import type { Authors } from "../../../../base/access/authors.js";
+import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import type { QuireError } from "../../../../base/errors.js";
 import type { AuthoredRoute, Suspension } from "../../../../server/security/author-rights.js";
-import { onQueue } from "../../model/amqp-permissions.js";
 import { describeObject } from "../../model/amqp-refusals.js";
 import type { AmqpName, AmqpQueueSpec, QueueRules } from "../../model/topology.js";
 import type { AmqpQueue } from "../amqp-queue.js";

@@ -1,7 +1,8 @@
 /** The requests about exchanges and bindings. The checks have the order of RabbitMQ's, because the first refusal decides the reply code. */
 
+import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { QuireError } from "../../../../base/errors.js";
-import { onExchange, onQueue } from "../../model/amqp-permissions.js";
+import { onExchange } from "../../model/amqp-permissions.js";
 import { amqpQueueNotFound, describeObject, exchangeNotFound, preconditionFailed } from "../../model/amqp-refusals.js";
 import { checkBindingArguments, checkExchangeSpec, checkSameExchange } from "../../model/exchange-rules.js";
 import { fieldOf, stringOf } from "../../model/field-table.js";

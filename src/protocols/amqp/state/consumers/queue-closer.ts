@@ -92,7 +92,7 @@ export class QueueCloser {
   async #delete(closure: Closure): Promise<void> {
     const { services, topic } = this.#parts.partition;
     try {
-      await services.queueCluster().deleteClosedQueue(this.#parts.group.info, closure);
+      await services.queueCluster().served?.deleteClosedQueue(this.#parts.group.info, closure);
     } catch (thrown) {
       if (!this.#isStopped) services.logger.warn({ topic, why: toQuireError(thrown).message }, "a closed queue could not be deleted; trying again");
     }

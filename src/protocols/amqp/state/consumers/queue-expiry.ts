@@ -135,13 +135,13 @@ export class QueueExpiry {
       await delay(services.clock, lookMs);
     }
     const hasOtherPartitions = (services.view.topic(partition.topic)?.partitions ?? 1) > 1;
-    if (isStillDue() && hasOtherPartitions && !(await services.queueCluster().awaitDeadLetters(group.info))) return;
+    if (isStillDue() && hasOtherPartitions && !(await services.queueCluster().served?.awaitDeadLetters(group.info))) return;
     // A replaced leader has not seen the recent uses.
     if (isStillDue()) await replica.readIndex();
     if (!isStillDue()) return;
     this.isDeleting = true;
     // The next leader must know the decision, because the deletion may reach the controller after a failover.
     if (services.view.featureLevel >= CLOSED_QUEUES_LEVEL) await closer.close({ ifEmpty: false, ready: 0 });
-    await services.queueCluster().expireQueue(group.info);
+    await services.queueCluster().served?.expireQueue(group.info);
   }
 }

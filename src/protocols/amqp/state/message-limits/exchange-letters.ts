@@ -1,3 +1,4 @@
+import { assert } from "../../../../base/assert.js";
 import { type QuireError, type Reason, toQuireError } from "../../../../base/errors.js";
 import { MIB, queueLimits } from "../../../../base/limits.js";
 import type { Timer } from "../../../../base/ports.js";
@@ -110,7 +111,9 @@ export class ExchangeLetters {
     if (this.#round.size === 0) this.#round = await this.#read();
     if (this.#round.size === 0 || this.#isClosed) return undefined;
     const versions = this.#versions;
-    const refusals = await this.#partition.services.queueCluster().routeDeadLetters(queue, [...this.#round.values()]);
+    const { served } = this.#partition.services.queueCluster();
+    assert(served !== undefined, "a queue with a dead-letter exchange has a protocol");
+    const refusals = await served.routeDeadLetters(queue, [...this.#round.values()]);
     const routed: number[] = [];
     const kept: number[] = [];
     let passing: QuireError | undefined;

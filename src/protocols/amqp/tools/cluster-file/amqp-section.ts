@@ -1,5 +1,6 @@
 /** The virtual hosts, policies, exchanges, queues and bindings of AMQP. */
 
+import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { AMQP_LEVEL, AMQP_RULES_LEVEL } from "../../../../base/feature-level.js";
 import { ifGiven } from "../../../../base/if-given.js";
 import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.js";
@@ -8,7 +9,7 @@ import { amqpObjects, queueGroups } from "../../../../tools/cluster-file/section
 import { type Cluster, type Comparison, may, refuseSetting, type Section } from "../../../../tools/cluster-file/sections/section.js";
 import { topicLabel, topics } from "../../../../tools/cluster-file/sections/topics.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
-import { onExchange, onQueue, onVhost } from "../../model/amqp-permissions.js";
+import { onExchange, onVhost } from "../../model/amqp-permissions.js";
 import { amqpNotEnabled } from "../../model/amqp-refusals.js";
 import { lastingObjects } from "../../model/definitions-json.js";
 import { type AmqpQueuePlace, bindingName, isBuiltIn } from "../../model/descriptions.js";

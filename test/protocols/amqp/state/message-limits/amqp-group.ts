@@ -4,7 +4,7 @@ import { type JobOptions, NO_JOB_OPTIONS } from "../../../../../src/base/queues/
 import { defaultQueueSettings } from "../../../../../src/base/queues/queue-settings.js";
 import { plainHeader } from "../../../../../src/base/records/record-batch.js";
 import { answerRequest } from "../../../../../src/core/broker/queues/partition-requests.js";
-import type { LeaseDelivery, Outcome, QueueCluster, Taker } from "../../../../../src/core/broker/queues/queues-port.js";
+import type { LeaseDelivery, Outcome, QueueCluster, ServedQueueCluster, Taker } from "../../../../../src/core/broker/queues/queues-port.js";
 import { Queues } from "../../../../../src/core/cluster/metadata/queues.js";
 import { recordCodec } from "../../../../../src/node/record-codec.js";
 import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
@@ -37,7 +37,7 @@ function fakeExchange() {
   /** The dead letters that the exchange has confirmed, as body and reason. */
   const letters: string[] = [];
   const target: { refusal: QuireError | undefined } = { refusal: undefined };
-  const routeDeadLetters: QueueCluster["routeDeadLetters"] = async (_queue, sent) => {
+  const routeDeadLetters: ServedQueueCluster["routeDeadLetters"] = async (_queue, sent) => {
     const { refusal } = target;
     if (refusal === undefined) letters.push(...sent.map(({ record, reason }) => `${record.value} ${reason}`));
     return new Map(refusal && sent.map((_, position) => [position, refusal]));
@@ -57,7 +57,7 @@ export async function amqpGroup(rules: Partial<QueueRules>) {
   const { dataPlane, view, replica, clock } = fixture({
     queues: () => queues,
     queuePolicies: { served: amqpQueuePolicy },
-    queueCluster: () => ({ routeDeadLetters }) as QueueCluster,
+    queueCluster: () => ({ served: { routeDeadLetters } }) as QueueCluster,
   });
   const propose = replica.propose.bind(replica);
   replica.propose = (...proposal) => {

@@ -1,7 +1,7 @@
+import { onQueue } from "../../../../../base/access/scoped-rule-names.js";
 import { assert } from "../../../../../base/assert.js";
 import type { QuireError } from "../../../../../base/errors.js";
 import { amqpLimits } from "../../../model/amqp-limits.js";
-import { onQueue } from "../../../model/amqp-permissions.js";
 import { describeObject, preconditionFailed } from "../../../model/amqp-refusals.js";
 import { type FieldTable, fieldOf, integerOf } from "../../../model/field-table.js";
 import { pack, unpack } from "../../../model/packed.js";
