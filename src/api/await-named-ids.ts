@@ -2,6 +2,7 @@ import { hasOwner } from "../base/access/producer-owner.js";
 import type { CallContext } from "../base/call-context.js";
 import type { CallStep } from "../server/listener/grpc/active-call.js";
 import { awaitIds } from "../server/routing/issued-ids.js";
+import type { Lookup } from "../server/routing/needs.js";
 import type { Routing } from "../server/routing/routing.js";
 import type { ProgressMessage } from "../wire/generated/messages.js";
 import { queueOfToken } from "./queues/job-token.js";
@@ -21,11 +22,11 @@ export const queuesOf = (progress: ProgressMessage | null): number[] =>
  * Delays a request, or a message of a stream, until this broker knows its ids, because another broker may have issued them a moment ago. The step must precede
  * authorization, which finds the names of queue groups and producers by these ids.
  */
-export function awaitNamedIds(routing: Routing, methods: ReadonlyMap<string, { readonly ids?: (request: never) => NamedIds }>): CallStep {
+export function awaitNamedIds(routing: Routing, methods: ReadonlyMap<string, { readonly ids?: (request: never, lookup: Lookup) => NamedIds }>): CallStep {
   return (call) => {
     const idsOf = methods.get(call.method)?.ids;
     if (idsOf === undefined) return undefined;
-    const wait = (request: unknown): Promise<void> | undefined => awaitAll(routing, idsOf(request as never), call.context);
+    const wait = (request: unknown): Promise<void> | undefined => awaitAll(routing, idsOf(request as never, routing), call.context);
     if (call.request !== undefined) return wait(call.request);
     call.beforeMessage = wait;
     return undefined;

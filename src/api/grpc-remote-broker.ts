@@ -18,11 +18,9 @@ import type { FetchedRecords } from "../server/routing/fetch.js";
 import type { CommitResult, GroupOffset } from "../server/routing/group-offsets.js";
 import type { GroupSelection } from "../server/routing/list-groups.js";
 import type { ListedOffset, OffsetQuery } from "../server/routing/list-offsets.js";
-import type { ControllerRequest } from "../server/routing/operations/controller-request.js";
-import type { PeerRequest } from "../server/routing/queues/peer-requests.js";
+import type { PeerMessage, PeerRpc } from "../server/routing/peers/peer-call.js";
 import type { RemoteBroker } from "../server/routing/remote-broker.js";
 import type { TopicDescription } from "../server/routing/topics.js";
-import type { TransactionPeerRequest } from "../server/routing/transactions/peer-requests.js";
 import type { AppendRecordMessage, AppendResponse } from "../wire/generated/messages.js";
 import { connectionFrom } from "../wire/messages/connection-messages.js";
 import type { Init } from "../wire/messages/messages.js";
@@ -115,12 +113,9 @@ export class GrpcRemoteBroker implements RemoteBroker {
     return { ...writtenFrom(response, records.length), participant: response.participant };
   }
 
-  async askQueues(request: PeerRequest): Promise<unknown> {
-    return JSON.parse((await this.#call(queuePeerService.Ask, { json: JSON.stringify(request) })).json);
-  }
-
-  async askTransactions(request: TransactionPeerRequest): Promise<unknown> {
-    return JSON.parse((await this.#call(transactionPeerService.AskTransactions, { json: JSON.stringify(request) })).json);
+  async ask(rpc: PeerRpc, request: PeerMessage): Promise<unknown> {
+    const methods = { operations: operationsPeerService.Operate, queues: queuePeerService.Ask, transactions: transactionPeerService.AskTransactions };
+    return JSON.parse((await this.#call<{ readonly json: string }, { readonly json: string }>(methods[rpc], { json: JSON.stringify(request) })).json);
   }
 
   async changeAccess(command: AccessCommand): Promise<AccessChange> {
@@ -129,10 +124,6 @@ export class GrpcRemoteBroker implements RemoteBroker {
 
   async newestAccessVersion(): Promise<number> {
     return (await this.#call(accessPeerService.GetAccessVersion, {})).version;
-  }
-
-  async askController(request: ControllerRequest): Promise<unknown> {
-    return JSON.parse((await this.#call(operationsPeerService.Operate, { json: JSON.stringify(request) })).json);
   }
 
   async awaitVersions(versions: ViewVersions): Promise<void> {

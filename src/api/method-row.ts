@@ -5,10 +5,11 @@ import type { ActiveCall } from "../server/listener/grpc/active-call.js";
 import type { CallPipeline, UnaryOptions } from "../server/listener/grpc/call-pipeline.js";
 import type { CallRule, QuotaRule, StreamRule } from "../server/listener/grpc/method-rules.js";
 import type { BidiStream, ServerStream } from "../server/listener/grpc/server-stream.js";
+import type { Lookup } from "../server/routing/needs.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { AnyMethod, BidiMethod, ServerStreamMethod, UnaryMethod } from "../wire/method.js";
 import type { NamedIds } from "./await-named-ids.js";
-import type { Lookup, Needs } from "./security/needs.js";
+import type { Needs } from "./security/needs.js";
 import type { ServerEdge } from "./server-edge.js";
 
 /** The default deadlines, for calls without a deadline from the client. */
@@ -18,7 +19,7 @@ export const ADMIN_MS = 30_000;
 
 interface CommonFields<Request, Response> extends QuotaRule<Request, Init<Response>> {
   /** Returns the ids in a request, or in a message of a stream. The call waits until this broker knows them. */
-  readonly ids?: (request: Request) => NamedIds;
+  readonly ids?: (request: Request, lookup: Lookup) => NamedIds;
   /** Whether the answer depends on the broker, so that the `Tunnel` passes the call to the broker that the client names. */
   readonly isTunnelled?: boolean;
 }

@@ -1,4 +1,5 @@
 import { whole } from "../../server/listener/grpc/method-rules.js";
+import { onCluster, onTopic, toListMoves } from "../../server/routing/needs.js";
 import { adminService, clusterService, operationsService } from "../../wire/services.js";
 import * as admin from "../admin-service.js";
 import { getClusterDescription, getMetadata, watchMetadata } from "../cluster-service.js";
@@ -6,7 +7,7 @@ import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, serverStream, unary } fro
 import * as operations from "../operations/operations-service.js";
 import { planMoves } from "../operations/plan-moves.js";
 import * as store from "../operations/store-calls.js";
-import { altersCluster, describesCluster, filtered, onCluster, onTopic, toListMoves } from "../security/needs.js";
+import { altersCluster, describesCluster, filtered } from "../security/needs.js";
 
 /** A line of the audit log stays short. */
 const AUDITED_MOVES_MAX = 10;

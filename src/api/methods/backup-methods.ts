@@ -1,4 +1,5 @@
 import { whole } from "../../server/listener/grpc/method-rules.js";
+import { onGroup, onJobs, onTopic, queueOf, toListJobs, toWriteCopy } from "../../server/routing/needs.js";
 import { backupService, copyService } from "../../wire/services.js";
 import { ofQueue } from "../await-named-ids.js";
 import * as backup from "../backup-service.js";
@@ -6,7 +7,7 @@ import { readCopy, writeCopy } from "../copy-service.js";
 import { FETCH_DEADLINE_MS } from "../fetch-service.js";
 import { ADMIN_MS, APPEND_MS, type MethodRow, unary } from "../method-row.js";
 import { listShareConfigs, restoreShareConfigs } from "../queues/share-configs.js";
-import { altersCluster, filtered, onGroup, onJobs, onTopic, queueOf, toListJobs, toWriteCopy } from "../security/needs.js";
+import { altersCluster, filtered } from "../security/needs.js";
 import { ofCopies, READ, writeOf } from "../security/usage.js";
 
 export const copyMethods: readonly MethodRow[] = [

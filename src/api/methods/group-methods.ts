@@ -1,4 +1,5 @@
 import { whole } from "../../server/listener/grpc/method-rules.js";
+import { asProducer, onGroup, onQueue, onTopic } from "../../server/routing/needs.js";
 import { groupService, transactionService } from "../../wire/services.js";
 import { queuesOf } from "../await-named-ids.js";
 import { describeGroup } from "../describe-group.js";
@@ -6,7 +7,7 @@ import { deleteGroup, listGroups, resetOffsets } from "../group-admin.js";
 import { commitOffsets, fetchOffsets } from "../group-offsets.js";
 import { JoinStream } from "../join-stream.js";
 import { ADMIN_MS, APPEND_MS, bidiStream, LOOKUP_MS, type MethodRow, unary } from "../method-row.js";
-import { anyUser, asProducer, describesCluster, filtered, onGroup, onQueue, onTopic, toEnter, toProgress } from "../security/needs.js";
+import { anyUser, describesCluster, filtered, toEnter, toProgress } from "../security/needs.js";
 import { ofRecords, writeOf } from "../security/usage.js";
 import { edgeOfStream } from "../server-edge.js";
 import { EndStream } from "../transactions/end-stream.js";

@@ -1,4 +1,5 @@
 import { whole } from "../../server/listener/grpc/method-rules.js";
+import { onJobs, onQueue, onTopic, queueOf, toConfigureQueue, toFinishJobs, toListJobs } from "../../server/routing/needs.js";
 import { queueService } from "../../wire/services.js";
 import { ofQueue } from "../await-named-ids.js";
 import { ADMIN_MS, APPEND_MS, bidiStream, LOOKUP_MS, type MethodRow, serverStream, unary } from "../method-row.js";
@@ -14,7 +15,7 @@ import { settingsIn } from "../queues/settings-in.js";
 import { settle, TAKE_DEADLINE_MS, take } from "../queues/take-and-settle.js";
 import { watchJobs } from "../queues/watch-jobs.js";
 import { WorkStream } from "../queues/work-stream.js";
-import { bySession, filtered, onJobs, onQueue, onTopic, queueOf, toConfigureQueue, toFinishJobs, toListJobs, toWork } from "../security/needs.js";
+import { bySession, filtered, toWork } from "../security/needs.js";
 import { ofRecords, READ } from "../security/usage.js";
 import { edgeOfStream } from "../server-edge.js";
 

@@ -1,3 +1,4 @@
+import { asProducer, onProducer, onTopic } from "../../server/routing/needs.js";
 import type { Init, SubscribeResponse } from "../../wire/messages/messages.js";
 import { fetchService, produceService } from "../../wire/services.js";
 import { append } from "../append.js";
@@ -6,7 +7,7 @@ import { FollowStream } from "../follow/follow-stream.js";
 import { initProducer } from "../init-producer.js";
 import { APPEND_MS, bidiStream, LOOKUP_MS, type MethodRow, serverStream, unary } from "../method-row.js";
 import { ProduceStream } from "../produce-stream.js";
-import { asProducer, bySession, onProducer, onTopic, toProduce, toSubscribe } from "../security/needs.js";
+import { bySession, toProduce, toSubscribe } from "../security/needs.js";
 import { ofBatches, ofRecords, READ, REQUEST, writeOf } from "../security/usage.js";
 import { SendStream } from "../send-stream.js";
 import { edgeOfStream } from "../server-edge.js";

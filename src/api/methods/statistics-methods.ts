@@ -1,11 +1,12 @@
 import type { Permission } from "../../base/access/access.js";
 import type { ConnectionDescription } from "../../base/connections/connection-description.js";
 import { shortened } from "../../base/shown.js";
+import { onCluster, onGroup, onQueue, onTopic } from "../../server/routing/needs.js";
 import type { GetHistoryRequest } from "../../wire/generated/messages.js";
 import { connectionService, statisticsService } from "../../wire/services.js";
 import { closeConnection, listConnections } from "../connections/connection-service.js";
 import { LOOKUP_MS, type MethodRow, unary } from "../method-row.js";
-import { altersCluster, describesCluster, filtered, onCluster, onGroup, onQueue, onTopic } from "../security/needs.js";
+import { altersCluster, describesCluster, filtered } from "../security/needs.js";
 import {
   getClusterStatistics,
   getHistory,

@@ -3,7 +3,6 @@
 import { type CallContext, maySee } from "../../base/call-context.js";
 import { brokerStateNumber, brokerStateOfNumber } from "../../base/cluster/broker-state.js";
 import { limits } from "../../base/limits.js";
-import { askController } from "../../server/routing/operations/ask-controller.js";
 import type {
   CancelMovesRequest,
   CancelMovesResponse,
@@ -30,18 +29,18 @@ export async function setBrokerState(edge: Edge, request: SetBrokerStateRequest,
   if (state === undefined || state === "removed") refuseField("state", `is ${request.state}`, "use 1 (active), 2 (drained) or 3 (leaving)");
   const successor = successorField(request.successorNodeId, "successor_node_id");
   if (successor !== undefined && state !== "leaving") refuseField("successor_node_id", `is set for the state ${state}`, "set it only for a leaving broker");
-  await askController(edge, { kind: "set-broker-state", nodeId, state, successor, allowFewerDomains: request.allowFewerDomains }, context);
+  await edge.controllerCalls.setBrokerState({ nodeId, state, successor, allowFewerDomains: request.allowFewerDomains }, context);
   return {};
 }
 
 export async function getBrokerState(edge: Edge, request: GetBrokerStateRequest, context: CallContext): Promise<Init<GetBrokerStateResponse>> {
-  const progress = await askController(edge, { kind: "broker-progress", nodeId: nodeIdField(request.nodeId, "node_id") }, context);
+  const progress = await edge.controllerCalls.brokerProgress({ nodeId: nodeIdField(request.nodeId, "node_id") }, context);
   return { ...progress, state: brokerStateNumber(progress.state), kept: progress.kept.filter(({ topic }) => maySee(context, "topic", topic)) };
 }
 
 export async function startMoves(edge: Edge, { moves, pin }: StartMovesRequest, context: CallContext): Promise<Empty> {
   count(moves, "moves", 1, limits.movesPerRequest);
-  await askController(edge, { kind: "start-moves", moves: moves.map((move, i) => moveField(move, `moves[${i}]`)), pin }, context);
+  await edge.controllerCalls.startMoves({ moves: moves.map((move, i) => moveField(move, `moves[${i}]`)), pin }, context);
   return {};
 }
 
@@ -50,7 +49,7 @@ export async function listMoves(edge: Edge, request: ListMovesRequest, context: 
   const pageSize = integerOr(request.pageSize, "page_size", 1, limits.pageSize, PAGE_SIZE_DEFAULT);
   const [topic, partition] = decodePageToken(request.pageToken, request.topic, "topic")?.after.split("/") ?? [];
   const after = topic === undefined ? undefined : { topic, partition: Number(partition) || 0 };
-  const { moves, hasMore, totals, bytesPerSecond } = await askController(edge, { kind: "list-moves", ...selection, after, count: pageSize }, context);
+  const { moves, hasMore, totals, bytesPerSecond } = await edge.controllerCalls.listMoves({ ...selection, after, count: pageSize }, context);
   const last = moves.at(-1);
   return {
     moves: moves
@@ -71,10 +70,10 @@ export async function listMoves(edge: Edge, request: ListMovesRequest, context: 
 
 export async function cancelMoves(edge: Edge, request: CancelMovesRequest, context: CallContext): Promise<CancelMovesResponse> {
   if (request.all === (request.topic !== "")) refuseField("topic", request.all ? "is set together with all" : "is missing", "set one of topic and all");
-  return await askController(edge, { kind: "cancel-moves", ...selectionField(request) }, context);
+  return await edge.controllerCalls.cancelMoves({ ...selectionField(request) }, context);
 }
 
 export async function throttleMoves(edge: Edge, request: ThrottleMovesRequest, context: CallContext): Promise<Empty> {
-  await askController(edge, { kind: "throttle-moves", bytesPerSecond: throttleField(request.bytesPerSecond, "bytes_per_second") }, context);
+  await edge.controllerCalls.throttleMoves({ bytesPerSecond: throttleField(request.bytesPerSecond, "bytes_per_second") }, context);
   return {};
 }

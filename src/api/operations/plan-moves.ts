@@ -6,7 +6,7 @@ import { plural } from "../../base/text/format.js";
 import { allTopics } from "../../core/cluster/all-topics.js";
 import { estimateDurationMs } from "../../core/cluster/balance/estimate-duration.js";
 import { newestTopic } from "../../server/routing/newest-topic.js";
-import { askController, checkOperationsEnabled } from "../../server/routing/operations/ask-controller.js";
+import { checkOperationsEnabled } from "../../server/routing/operations/moves.js";
 import { findTopic } from "../../server/routing/topics.js";
 import { type PreviewGoal, previewMoves } from "../../server/statistics/plans/preview-moves.js";
 import type { PlanMovesRequest, PlanMovesResponse } from "../../wire/generated/messages.js";
@@ -22,7 +22,7 @@ export async function planMoves(edge: Edge, request: PlanMovesRequest, context: 
   const topic = goal.kind === "replica-count" ? goal.topic : undefined;
   const bytesPerSecond =
     request.bytesPerSecond === undefined
-      ? (await askController(edge, { kind: "list-moves", topic, partition: undefined, after: undefined, count: 0 }, context)).bytesPerSecond
+      ? (await edge.controllerCalls.listMoves({ topic, partition: undefined, after: undefined, count: 0 }, context)).bytesPerSecond
       : throttleField(request.bytesPerSecond, "bytes_per_second");
   // The ids are read first, because a topic may be deleted and created again while the plan is computed.
   const topicIds = new Map(allTopics(edge.view).map(({ name, topicId }) => [name, topicId]));
@@ -44,7 +44,7 @@ async function goalOf(edge: Edge, request: PlanMovesRequest, context: CallContex
     case "removal": {
       const nodeId = nodeIdField(request.removal.nodeId, "removal.node_id");
       const successor = successorField(request.removal.successorNodeId, "removal.successor_node_id");
-      await askController(edge, { kind: "check-removal", nodeId, successor, allowFewerDomains: request.removal.allowFewerDomains }, context);
+      await edge.controllerCalls.checkRemoval({ nodeId, successor, allowFewerDomains: request.removal.allowFewerDomains }, context);
       return { kind: "removal", nodeId, successor };
     }
     case "move": {

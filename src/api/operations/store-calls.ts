@@ -2,7 +2,6 @@
 import type { CallContext } from "../../base/call-context.js";
 import { checkTopicName } from "../../base/names.js";
 import { describeBounds, isWithin, topicBounds } from "../../base/topics/number-bounds.js";
-import { askController } from "../../server/routing/operations/ask-controller.js";
 import { checkTiersEnabled } from "../../server/routing/operations/store-of.js";
 import { awaitAttached } from "../../server/routing/topics.js";
 import type * as messages from "../../wire/generated/messages.js";
@@ -27,12 +26,12 @@ function retentionField(request: messages.AttachTopicRequest, name: "retentionMs
 export async function describeStore(edge: Edge, request: messages.DescribeStoreRequest, context: CallContext): Promise<Init<messages.DescribeStoreResponse>> {
   const afterTopicId = request.afterTopicId && idField(request.afterTopicId, "after_topic_id");
   checkTiersEnabled(edge.view);
-  return await askController(edge, { kind: "describe-store", afterTopicId }, context);
+  return await edge.controllerCalls.describeStore({ afterTopicId }, context);
 }
 
 export async function takeOverStore(edge: Edge, _request: Empty, context: CallContext): Promise<messages.TakeOverStoreResponse> {
   checkTiersEnabled(edge.view);
-  return { waitMs: await askController(edge, { kind: "take-over-store" }, context) };
+  return { waitMs: await edge.controllerCalls.takeOverStore({}, context) };
 }
 
 export async function attachTopic(edge: Edge, request: messages.AttachTopicRequest, context: CallContext): Promise<Init<messages.AttachTopicResponse>> {
@@ -41,7 +40,7 @@ export async function attachTopic(edge: Edge, request: messages.AttachTopicReque
   const retention = { ...retentionField(request, "retentionMs", "retention_ms"), ...retentionField(request, "retentionBytes", "retention_bytes") };
   if (name !== "") checkTopicName(name);
   checkTiersEnabled(edge.view);
-  const result = await askController(edge, { kind: "attach-topic", topicId, name, replicasMax, retention, readOnly, validateOnly }, context);
+  const result = await edge.controllerCalls.attachTopic({ topicId, name, replicasMax, retention, readOnly, validateOnly }, context);
   if (!validateOnly && !result.wasPresent) await awaitAttached(edge, result.name, readOnly, context);
   return result;
 }

@@ -8,12 +8,12 @@ import { queueLimits } from "../../base/limits.js";
 import { flowLimits } from "../../base/queues/flow-link.js";
 import { jobFeaturesNotEnabled } from "../../base/refusals.js";
 import type { TopicPartition } from "../../core/cluster/view.js";
+import { onTopic } from "../../server/routing/needs.js";
 import { askFlows, listFlow } from "../../server/routing/queues/flows.js";
 import { checkReady } from "../../server/routing/topics.js";
 import type * as messages from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
-import { onTopic } from "../security/needs.js";
 import { count, integer, offsetField, partitionNumber, topicName } from "../validate.js";
 
 function partitionOf({ view }: Edge, { topic, partition }: TopicPartition): TopicPartition {

@@ -14,6 +14,7 @@ import { queueTime, timeUnknown } from "../../core/broker/queues/queue-services.
 import type { HeldSchedule } from "../../core/broker/queues/queues-port.js";
 import type { ScheduleInfo, ScheduleSpec } from "../../core/cluster/queue-info.js";
 import { orderRefusal } from "../../protocols/mqtt/model/subscriber-options.js";
+import { onTopic } from "../../server/routing/needs.js";
 import { changeQueues } from "../../server/routing/queues/queue-groups.js";
 import { checkReady } from "../../server/routing/topics.js";
 import type * as messages from "../../wire/generated/messages.js";
@@ -21,7 +22,6 @@ import type { Empty, Init } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
 import { authorsBytes, authorshipField, parseAuthors, showsAuthors } from "../security/authorship.js";
-import { onTopic } from "../security/needs.js";
 import { count, refuseField, required, topicName } from "../validate.js";
 
 export async function setSchedule(edge: Edge, request: messages.SetScheduleRequest, context: CallContext): Promise<Init<messages.SetScheduleResponse>> {

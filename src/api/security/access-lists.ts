@@ -4,12 +4,12 @@ import { accessLimits } from "../../base/limits.js";
 import { describeUser } from "../../core/cluster/access-info.js";
 import { ruleKey } from "../../core/cluster/metadata/rule-table.js";
 import { newestAccess } from "../../server/routing/access.js";
+import { onCluster } from "../../server/routing/needs.js";
 import type * as messages from "../../wire/generated/messages.js";
 import type { Edge } from "../edge.js";
 import { ListPage } from "../list-page.js";
 import { refuseField } from "../validate.js";
 import { principalField } from "./access-fields.js";
-import { onCluster } from "./needs.js";
 
 /** A page token names at most this much of the selection, so that the token stays within its limit. */
 const SELECTION_LENGTH_MAX = 100;

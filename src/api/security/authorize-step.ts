@@ -3,7 +3,8 @@
 import { checkPermissions, whenWithdrawn } from "../../base/access/check-permissions.js";
 import type { CallContext } from "../../base/call-context.js";
 import type { QuireError } from "../../base/errors.js";
-import type { Lookup, Needs } from "./needs.js";
+import type { Lookup } from "../../server/routing/needs.js";
+import type { Needs } from "./needs.js";
 
 /** Returns PERMISSION_DENIED if the caller may not take a step. */
 export const stepRefusal = <Step>({ permissions, caller }: CallContext, needs: Needs<Step>, step: Step, lookup: Lookup): QuireError | undefined =>

@@ -6,10 +6,10 @@ import type { CallContext } from "../../base/call-context.js";
 import { checkExactCopies } from "../../base/check-exact-copies.js";
 import { KIB } from "../../base/limits.js";
 import { shown } from "../../base/shown.js";
+import { onCluster } from "../../server/routing/needs.js";
 import { checkReady } from "../../server/routing/topics.js";
 import type { Edge } from "../edge.js";
 import { count, refuseField } from "../validate.js";
-import { onCluster } from "./needs.js";
 
 const CREDENTIALS: readonly CredentialKind[] = ["password", "token", "certificate", "jwt"];
 const AUTHORS_BYTES_MAX = 128 * KIB;

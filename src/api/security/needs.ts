@@ -1,28 +1,15 @@
-/** The permissions that several methods need, and those that depend on the cluster metadata. */
+/** The permissions that several methods need. Those that requests between brokers need too are in server/routing/needs.ts. */
 
-import type { Operation, Permission } from "../../base/access/access.js";
+import type { Permission } from "../../base/access/access.js";
 import type { Caller } from "../../base/call-context.js";
-import { isSameFilter, normalFilter } from "../../base/filters/filter.js";
-import { queueLimits } from "../../base/limits.js";
-import { defaultQueueSettings, keepingOf, type QueueSettings } from "../../base/queues/queue-settings.js";
-import { TENANT_DEFAULTS } from "../../base/queues/tenant-limits.js";
-import type { ConfigureQueue } from "../../core/cluster/queue-info.js";
-import { toChangeOwnedGroup, toDrainOwnedGroup, toUseOwnedGroup } from "../../server/routing/owner-permissions.js";
-import type { Routing } from "../../server/routing/routing.js";
+import type { AccessCommand } from "../../core/cluster/access-info.js";
+import { asProducer, type Lookup, onCluster, onGroup, onJobs, onQueue, onTopic, queueOf, toFinishJobs } from "../../server/routing/needs.js";
 import type { JoinRequestEnter, ProgressMessage } from "../../wire/generated/messages.js";
 import type { ProduceBatch } from "../../wire/messages/messages.js";
 import { parseJobToken } from "../queues/job-token.js";
 
-/** Resolves the ids in requests to names. */
-export type Lookup = Pick<Routing, "view" | "queues">;
-
 /** Returns the permissions that a request, or a step of a stream, needs. */
 export type Needs<Request> = (request: Request, lookup: Lookup, caller: Caller) => readonly Permission[];
-
-export const onTopic = (operation: Operation, name: string): Permission => ({ operation, resource: "topic", name });
-export const onGroup = (operation: Operation, name: string): Permission => ({ operation, resource: "group", name });
-export const onProducer = (name: string): Permission => ({ operation: "write", resource: "producer", name });
-export const onCluster = (operation: Operation): Permission => ({ operation, resource: "cluster", name: "" });
 
 /** Every user may call the method. */
 export const anyUser = (): Permission[] => [];
@@ -35,52 +22,6 @@ export const filtered = (): Permission[] => [];
 export const bySession = (): Permission[] => [];
 export const describesCluster = (): Permission[] => [onCluster("describe")];
 export const altersCluster = (): Permission[] => [onCluster("alter")];
-
-/** Users who change the replicas of their topic may follow its moves. */
-export const toListMoves = (topic: string | undefined): Permission => (topic ? onTopic("describe", topic) : onCluster("describe"));
-
-export interface QueueName {
-  readonly topic: string;
-  readonly group: string;
-  /** See `Permission.via`. */
-  readonly via?: string;
-}
-
-/** Queue groups of different topics can have the same name, so every operation also needs a permission on the topic. */
-export const onQueue = (operation: Operation, { topic, group, via }: QueueName): Permission[] => [
-  { ...onGroup(operation, group), via },
-  { ...onTopic(operation === "read" ? "read" : "describe", topic), via },
-];
-
-/** Like `onQueue`, for a request that takes, changes or discards jobs. They may be the messages of an AMQP queue. */
-export function onJobs(operation: "read" | "alter" | "delete", queue: QueueName, { queues }: Lookup): Permission[] {
-  const group = queues.view.groupsOf(queue.topic).find(({ name }) => name === queue.group);
-  return [...onQueue(operation, queue), ...(operation === "delete" ? toDrainOwnedGroup(group) : toUseOwnedGroup(group))];
-}
-
-/** A copy can finish and postpone the jobs of its groups, which may be the messages of an AMQP queue. */
-export const toWriteCopy = (topic: string, groups: readonly string[], { queues }: Lookup): Permission[] => [
-  onTopic("write", topic),
-  onTopic("alter", topic),
-  ...groups.flatMap((group) => [onGroup("alter", group), ...toUseOwnedGroup(queues.view.groupsOf(topic).find(({ name }) => name === group))]),
-];
-
-/** @throws QuireError GROUP_NOT_FOUND, or NOT_READY if this broker does not know the id yet */
-export function queueOf({ queues }: Lookup, id: number): QueueName {
-  const { topic, name } = queues.view.group(id) ?? queues.queue(id).info;
-  return { topic, group: name, via: `queue ${id}` };
-}
-
-export const toListJobs = ({ topic, group, via }: QueueName): Permission[] => [
-  { ...onGroup("describe", group), via },
-  { ...onTopic("read", topic), via },
-];
-
-/** The id of a named producer needs the same permission as its name, because a batch with a higher epoch would fence the owner. */
-export function asProducer({ view }: Lookup, producerId: number): Permission[] {
-  const name = producerId === 0 ? undefined : view.producerName(producerId);
-  return name === undefined ? [] : [{ ...onProducer(name), via: `id ${producerId}` }];
-}
 
 export const toProduce = ({ topic, batch }: ProduceBatch, lookup: Lookup): Permission[] => [
   onTopic("write", topic),
@@ -97,36 +38,11 @@ export function toEnter({ group, topics, pattern }: JoinRequestEnter): Permissio
   return [onGroup("read", group), ...names.map((name) => onTopic("read", name))];
 }
 
-/** The handlers refuse the jobs of a deleted group one by one, so that the others count. @throws QuireError NOT_READY as `queueOf` */
-export const toFinishJobs = (queueIds: readonly number[], lookup: Lookup): Permission[] =>
-  [...new Set(queueIds)].flatMap((id) => (lookup.queues.view.isDeleted(id) ? [] : onJobs("read", queueOf(lookup, id), lookup)));
-
 /** @throws QuireError as `toFinishJobs`; INVALID_FIELD for a token */
 export function toProgress(progress: ProgressMessage | null, lookup: Lookup): Permission[] {
   const { offsets = [], jobs = [], jobTokens = [] } = progress ?? {};
   const queueIds = [...jobs.map(({ queueId }) => queueId), ...jobTokens.map((token, i) => parseJobToken(token, `progress.job_tokens[${i}]`).group)];
   return [...offsets.flatMap((offset) => onQueue("read", offset)), ...toFinishJobs(queueIds, lookup)];
-}
-
-/**
- * Every worker configures its queue group when it starts. Creating a group therefore needs only the permissions of a worker, and so does a request that changes
- * nothing. Brokers write dead letters in their own name, so naming a topic for them needs the permissions to read the jobs and to write there.
- * `abandonAfterMs` says how long the group may suspend retention, so more than a reader's default needs the permission to change retention.
- */
-export function toConfigureQueue({ topic, name, create, settings }: Omit<ConfigureQueue, "kind">, { view, queues }: Lookup): Permission[] {
-  const known = queues.view.groupsOf(topic).find((group) => group.name === name);
-  const before = { abandonAfterMs: 0, ...TENANT_DEFAULTS, ...keepingOf({}), ...(known?.settings ?? defaultQueueSettings(topic, name)) };
-  const given = Object.keys(before).filter((key) => settings[key as keyof QueueSettings] !== undefined) as (keyof QueueSettings)[];
-  const changes = given.filter((key) => key !== "filter" && (known === undefined || settings[key] !== before[key]));
-  if (settings.filter !== undefined && !isSameFilter(normalFilter(settings.filter), before.filter)) changes.push("filter");
-  const operation = known === undefined && create !== undefined ? "read" : changes.length > 0 ? "alter" : "describe";
-  const keepsLonger = changes.includes("abandonAfterMs") && (settings.abandonAfterMs || Number.POSITIVE_INFINITY) > queueLimits.abandonAfterMs;
-  const needed = [...onQueue(operation, { topic, group: name }), ...(keepsLonger ? [onTopic("alter", topic)] : [])];
-  if (known !== undefined && changes.length > 0) needed.push(...toChangeOwnedGroup(known, settings));
-  const { deadLetterTopic = before.deadLetterTopic } = settings;
-  if (deadLetterTopic === before.deadLetterTopic) return needed;
-  const toCreate = view.topic(deadLetterTopic) === undefined ? [onTopic("create", deadLetterTopic)] : [];
-  return [onTopic("read", topic), ...needed, onTopic("write", deadLetterTopic), ...toCreate];
 }
 
 const unlessOwn = (user: string, { principal }: Caller): Permission[] => (user === "" || user === principal ? [] : [onCluster("alter")]);
@@ -139,3 +55,9 @@ export const toSetUser = ({ user, setsRoles }: { readonly user: string; readonly
 export const toCreateToken = (user: string, caller: Caller): Permission[] => (caller.credential === "token" ? [onCluster("alter")] : unlessOwn(user, caller));
 
 export const toDeleteToken = unlessOwn;
+
+export function toChangeAccess(command: AccessCommand, caller: Caller): Permission[] {
+  if (command.kind === "set-user") return toSetUser({ user: command.user, setsRoles: command.roles !== undefined }, caller);
+  if (command.kind === "create-token") return toCreateToken(command.user, caller);
+  return command.kind === "delete-token" ? toDeleteToken(command.user, caller) : [onCluster("alter")];
+}

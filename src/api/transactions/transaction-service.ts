@@ -3,6 +3,7 @@ import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits, transactionLimits } from "../../base/limits.js";
 import { COORDINATOR_PARTITIONS, coordinatorOf } from "../../base/topics/coordinator-topic.js";
 import type { TransactionId } from "../../base/transaction-id.js";
+import { onCluster } from "../../server/routing/needs.js";
 import * as progress from "../../server/routing/transactions/add-progress.js";
 import * as list from "../../server/routing/transactions/list-transactions.js";
 import * as steps from "../../server/routing/transactions/transaction-steps.js";
@@ -13,7 +14,6 @@ import type { Empty, Init } from "../../wire/messages/messages.js";
 import { transactionService } from "../../wire/services.js";
 import { toStatus } from "../../wire/status.js";
 import { type Edge, leaderOf, partRefused } from "../edge.js";
-import { onCluster } from "../security/needs.js";
 import { count, integer, integerOr, refuseField } from "../validate.js";
 import { parseProgress } from "./parse-progress.js";
 

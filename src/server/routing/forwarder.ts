@@ -4,7 +4,7 @@ import { QuireError, type Reason, toQuireError } from "../../base/errors.js";
 import type { NodeId } from "../../base/ids.js";
 import { NoAnswerError } from "../../base/no-answer-error.js";
 import type { Clock } from "../../base/ports.js";
-import { metadataBehind } from "../../base/refusals.js";
+import { metadataBehind, notConnected } from "../../base/refusals.js";
 import type { BrokerInfo, ClusterView, TopicPartition } from "../../core/cluster/view.js";
 import { awaitView } from "./await-view.js";
 import { mapSome } from "./map-some.js";
@@ -97,6 +97,18 @@ export class Forwarder {
     for (;;) {
       open = await this.#attemptEach(context, request, open, outcomes);
       if (open.length === 0 || !(await search.pause())) return outcomes;
+    }
+  }
+
+  /** Answers a request on the given broker, which may be this one, with a single attempt. */
+  async runAt<Answer>(nodeId: NodeId, context: CallContext, request: Pick<ForwardableRequest<Answer>, "writes" | "local" | "remote">): Promise<Answer> {
+    if (nodeId === this.#options.view.self) return await request.local();
+    const broker = this.broker(nodeId, context);
+    if (broker === undefined) throw notConnected(nodeId);
+    try {
+      return await request.remote(broker);
+    } catch (thrown) {
+      throw thrown instanceof NoAnswerError ? judgeFailure(thrown, request).error : thrown;
     }
   }
 

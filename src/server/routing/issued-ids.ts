@@ -2,7 +2,7 @@
 import { type CallContext, countdown } from "../../base/call-context.js";
 import { ISSUED_IDS_LEVEL } from "../../base/feature-level.js";
 import { awaitView } from "./await-view.js";
-import { askController, CATCH_UP_MS_MAX } from "./operations/ask-controller.js";
+import { CATCH_UP_MS_MAX } from "./operations/ask-version.js";
 import { type IssuedIds, showsIds } from "./operations/shows-ids.js";
 import type { Routing } from "./routing.js";
 
@@ -22,7 +22,7 @@ async function catchUp(routing: Routing, ids: IssuedIds, context: CallContext): 
   // The broker that has forwarded a request knows its ids.
   if (!context.forwarded && routing.view.featureLevel >= ISSUED_IDS_LEVEL) {
     // Without an answer, only the time limit ends the wait.
-    const asked = askController(routing, { kind: "issued-ids", ...ids }, { ...context, remainingMs, signal }).catch(() => true);
+    const asked = routing.controllerCalls.hasIssued(ids, { ...context, remainingMs, signal }).catch(() => true);
     void asked.then((mayBeIssued) => mayBeIssued || ended.abort());
   }
   await awaitView(routing, remainingMs(), signal, () => showsIds(routing, ids));

@@ -2,7 +2,7 @@ import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import type { GroupInfo, GroupsView, GroupVersion } from "../../core/cluster/group-info.js";
 import { awaitGroups } from "./await-view.js";
-import { askVersion } from "./operations/ask-controller.js";
+import { askVersion } from "./operations/ask-version.js";
 import type { Routing } from "./routing.js";
 
 /**
@@ -14,7 +14,7 @@ import type { Routing } from "./routing.js";
  */
 export async function newestGroup(routing: Routing, name: string, context: CallContext): Promise<GroupInfo | undefined> {
   const { view, groups } = routing;
-  const { newest, remainingMs } = await askVersion(routing, { kind: "group-version", name }, context);
+  const { newest, remainingMs } = await askVersion(routing, routing.controllerCalls.groupVersion, name, context);
   const isCurrent = (): boolean => newest === undefined || showsVersion(groups, newest);
   await awaitGroups(routing, remainingMs(), isCurrent);
   if (isCurrent()) return groups.group(name);

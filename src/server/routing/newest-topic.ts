@@ -4,8 +4,8 @@ import { OPERATIONS_LEVEL } from "../../base/feature-level.js";
 import { metadataBehind } from "../../base/refusals.js";
 import type { TopicInfo } from "../../core/cluster/view.js";
 import { awaitView } from "./await-view.js";
-import { askController, askVersion, CATCH_UP_MS_MAX } from "./operations/ask-controller.js";
-import type { TopicVersion } from "./operations/controller-request.js";
+import { askVersion, CATCH_UP_MS_MAX } from "./operations/ask-version.js";
+import type { TopicVersion } from "./operations/controller-calls.js";
 import type { Routing } from "./routing.js";
 import { findTopic } from "./topics.js";
 
@@ -23,7 +23,7 @@ export async function newestTopic(routing: Routing, name: string, context: CallC
  */
 export async function catchUpWithTopic(routing: Routing, name: string, context: CallContext): Promise<void> {
   const { view } = routing;
-  const { newest, remainingMs } = await askVersion(routing, { kind: "topic-version", name }, context);
+  const { newest, remainingMs } = await askVersion(routing, routing.controllerCalls.topicVersion, name, context);
   const isCurrent = (): boolean => newest == null || showsVersion(routing, name, newest);
   if (!isCurrent()) await awaitView(routing, remainingMs(), context.signal, isCurrent);
   if (!isCurrent()) throw metadataBehind(view.self, name);
@@ -38,7 +38,7 @@ export async function confirmTopic(routing: Routing, name: string, context: Call
   const { view, clock } = routing;
   if (view.featureLevel < OPERATIONS_LEVEL) return;
   const remainingMs = countdown(clock, Math.min(CATCH_UP_MS_MAX, context.remainingMs() * 0.5));
-  const newest = await askController(routing, { kind: "topic-version", name, confirmed: true }, { ...context, remainingMs }).catch((thrown: unknown) => {
+  const newest = await routing.controllerCalls.topicVersion({ name, confirmed: true }, { ...context, remainingMs }).catch((thrown: unknown) => {
     const cause = toQuireError(thrown);
     throw new QuireError("NOT_READY", `broker ${view.self} cannot confirm the partitions of topic ${name} with a controller: ${cause.message}`, { cause });
   });

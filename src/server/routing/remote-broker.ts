@@ -15,10 +15,8 @@ import type { FetchedRecords } from "./fetch.js";
 import type { CommitResult, GroupOffset } from "./group-offsets.js";
 import type { GroupSelection } from "./list-groups.js";
 import type { ListedOffset, OffsetQuery } from "./list-offsets.js";
-import type { ControllerRequest } from "./operations/controller-request.js";
-import type { PeerRequest } from "./queues/peer-requests.js";
+import type { PeerMessage, PeerRpc } from "./peers/peer-call.js";
 import type { TopicDescription } from "./topics.js";
-import type { TransactionPeerRequest } from "./transactions/peer-requests.js";
 
 /**
  * Sends requests to another broker on behalf of one call. Each request has the deadline, the abort signal and the caller of this call. The other broker answers
@@ -58,17 +56,13 @@ export interface RemoteBroker {
   /** Returns the part of a group's description that follows `after`. */
   describeGroup(name: string, after: GroupPlace): Promise<GroupDescription>;
 
-  /** Returns the `PeerAnswer` for the kind of the request. Requires feature level 3. */
-  askQueues(request: PeerRequest): Promise<unknown>;
-  /** Requires feature level 4. */
-  askTransactions(request: TransactionPeerRequest): Promise<unknown>;
+  /** Sends a request of `Peers`. A new request needs a row there, and no method here. */
+  ask(rpc: PeerRpc, request: PeerMessage): Promise<unknown>;
 
   /** These two are the requests of `AccessAdmin`. They require feature level 5. */
   changeAccess(command: AccessCommand): Promise<AccessChange>;
   newestAccessVersion(): Promise<number>;
 
-  /** Returns the controller's answer for the kind of the request. Requires feature level 6. */
-  askController(request: ControllerRequest): Promise<unknown>;
   /** Resolves when the other broker has these versions, or has waited long enough. Requires feature level 4. */
   awaitVersions(versions: ViewVersions): Promise<void>;
 

@@ -14,22 +14,28 @@ import { type AmqpParts, createAmqpParts } from "../../protocols/amqp/service/am
 import type { RelayOptions } from "../../protocols/amqp/service/temporary/temporary-parts.js";
 import type { ConfirmNeeds } from "../../protocols/amqp/service/topology-port.js";
 import type { AmqpAdmin } from "../../protocols/amqp/state/amqp-info.js";
+import { defineKafkaCalls, type KafkaCalls } from "../../protocols/kafka/service/group-requests.js";
 import type { MqttBroker } from "../../protocols/mqtt/service/mqtt-broker.js";
 import { MqttParts } from "../../protocols/mqtt/service/mqtt-parts.js";
+import { defineHalfCalls, type HalfCalls } from "../../protocols/rocketmq/service/half-requests.js";
 import { LiveProducers } from "../../protocols/rocketmq/service/live-producers.js";
 import type { Audit } from "../security/audit.js";
 import { AuthorRights } from "../security/author-rights.js";
 import type { RuleWaivers } from "../security/rule-waivers.js";
 import { AccessCatchUp } from "./access-catch-up.js";
 import { Forwarder } from "./forwarder.js";
+import { type ControllerCalls, defineControllerCalls } from "./operations/controller-calls.js";
 import type { OperationsAdmin } from "./operations/operations-admin.js";
+import { Peers } from "./peers/peers.js";
 import { ProducerIds } from "./producer-ids.js";
+import { defineQueueCalls, type QueueCalls } from "./queues/queue-calls.js";
 import type { ConnectBroker } from "./remote-broker.js";
 import { Feeds } from "./streams/follow/feeds.js";
 import type { RemoteReads } from "./streams/follow/partition-read.js";
 import type { OpenWorkChannel } from "./streams/work/work-channel.js";
 import { Writer, type WriterSettings } from "./streams/write/writer.js";
 import { TopicLookup } from "./topic-lookup.js";
+import { defineTransactionCalls, type TransactionCalls } from "./transactions/transaction-calls.js";
 
 /** The components of this broker that are needed to answer requests. */
 export interface LocalBroker {
@@ -74,6 +80,12 @@ export interface Routing extends LocalBroker {
   readonly mqtt: MqttParts;
   readonly mqttBroker: MqttBroker;
   readonly forwarder: Forwarder;
+  readonly peers: Peers;
+  readonly controllerCalls: ControllerCalls;
+  readonly queueCalls: QueueCalls;
+  readonly transactionCalls: TransactionCalls;
+  readonly kafkaCalls: KafkaCalls;
+  readonly halfCalls: HalfCalls;
   readonly liveProducers: LiveProducers;
   readonly feeds: Feeds;
   readonly topicLookup: TopicLookup;
@@ -144,11 +156,32 @@ export function createRouting(
     topicLookup,
     accessCatchUp: new AccessCatchUp({ view, clock, accessAdmin, forwarder }),
     forwarder,
+    peers: new Peers({ view, forwarder }),
+    get controllerCalls() {
+      return controllerCalls;
+    },
+    get queueCalls() {
+      return queueCalls;
+    },
+    get transactionCalls() {
+      return transactionCalls;
+    },
+    get kafkaCalls() {
+      return kafkaCalls;
+    },
+    get halfCalls() {
+      return halfCalls;
+    },
     openWorkChannel,
     relay: broker.relay,
     forwardedBytes: new InflightBytes(forwardedBytesMax, clock),
     writer: new Writer({ ...writes, view, clock, dataPlane, takeProducerId: () => producerIds.take(WRITER_OWNER) }),
   };
+  const controllerCalls = defineControllerCalls(routing);
+  const queueCalls = defineQueueCalls(routing);
+  const transactionCalls = defineTransactionCalls(routing);
+  const kafkaCalls = defineKafkaCalls(routing);
+  const halfCalls = defineHalfCalls(routing);
   const producerIds = new ProducerIds(routing);
   const amqp = createAmqpParts(routing, producerIds);
   const mqtt = broker.mqttBroker && new MqttParts(routing, producerIds);

@@ -68,17 +68,16 @@ export async function updateTopic(routing: Routing, name: string, change: TopicC
   checkControllerKnows(view, change.settings);
   if (context.permissions !== undefined) checkPermissions(context.permissions, toUpdateOwnedTopic(view, name, change));
   const before = view.topic(name);
-  const updated = await forwarder.run(context, {
-    to: "controller",
-    writes: true,
-    local: async () => describeTopic(view, await admin.updateTopic(name, change)),
-    remote: (broker) => {
-      if ((change.placements ?? change.targets) !== undefined) return refuseToForward("chosen brokers");
-      if (change.ifVersion === undefined) return broker.updateTopic(name, change);
-      // UpdateTopic has no field for the condition.
-      return broker.askController({ kind: "edit-topic", name, change }) as Promise<TopicDescription>;
-    },
-  });
+  const choosesBrokers = (change.placements ?? change.targets) !== undefined;
+  const updated =
+    change.ifVersion !== undefined && !choosesBrokers
+      ? await routing.controllerCalls.editTopic({ name, change }, context)
+      : await forwarder.run(context, {
+          to: "controller",
+          writes: true,
+          local: async () => describeTopic(view, await admin.updateTopic(name, change)),
+          remote: (broker) => (choosesBrokers ? refuseToForward("chosen brokers") : broker.updateTopic(name, change)),
+        });
   if (context.forwarded) return updated;
   const [shown] = await Promise.all([
     awaitTopic(routing, context, updated, before?.topicId === updated.topicId ? before : undefined),

@@ -1,14 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ownCall } from "../../../src/base/call-context.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../src/base/feature-level.js";
 import { METADATA_REPLICA_SET } from "../../../src/base/ids.js";
 import { COORDINATOR_TOPIC } from "../../../src/base/topics/coordinator-topic.js";
 import { MetadataState } from "../../../src/core/cluster/metadata/metadata-state.js";
 import { JOINING_PER_BROKER_MAX } from "../../../src/core/cluster/moves/plan-steps.js";
 import type { TopicRequest } from "../../../src/core/cluster/view.js";
-import { answerAsController } from "../../../src/server/routing/operations/ask-controller.js";
-import type { BrokerProgress } from "../../../src/server/routing/operations/broker-progress.js";
+import { defineControllerCalls } from "../../../src/server/routing/operations/controller-calls.js";
 import type { Routing } from "../../../src/server/routing/routing.js";
+import { localPeers } from "../../support/local-peers.js";
 import { broker, founding, id, node } from "./examples.js";
 import { clusterOfThree, type FakeBroker, type FakeCluster } from "./fake-cluster.js";
 
@@ -49,8 +50,9 @@ const settle = async (cluster: FakeCluster, at: FakeBroker): Promise<void> => {
 };
 
 /** The requests about moves and brokers use only these parts of a broker. */
-const asRouting = ({ view, controller }: { view: Routing["view"]; controller: Routing["operationsAdmin"] }) =>
-  ({ view, operationsAdmin: controller }) as Routing;
+const callsOf = ({ view, controller }: { view: Routing["view"]; controller: Routing["operationsAdmin"] }) =>
+  defineControllerCalls({ view, operationsAdmin: controller, peers: localPeers() } as Routing);
+const call = ownCall(() => 1_000);
 
 test("a moved replica votes only after it has caught up, and the former one is deleted only after that", async () => {
   const { cluster, one } = await sixBrokers();
@@ -260,8 +262,8 @@ test("a removal names a topic that was created at the same moment and needs the 
   await Promise.all([controller.setBrokerState(node(6), "leaving"), controller.createTopic({ name: "wide", replicas: 6 })]);
   await cluster.clock.advance(2_000);
   await cluster.elect(id(2), node(1));
-  const progress = await answerAsController(asRouting({ view, controller }), { kind: "broker-progress", nodeId: node(6) });
-  assert.match((progress as BrokerProgress).moves.obstacles.join(), /quire topic update wide --replicas 5/);
+  const progress = await callsOf({ view, controller }).brokerProgress({ nodeId: node(6) }, call);
+  assert.match(progress.moves.obstacles.join(), /quire topic update wide --replicas 5/);
   await controller.updateTopic("wide", { replicas: 5 });
   await cluster.clock.until(() => !brokerOf(cluster, 6).disk.replicas.has(id(2)));
 });
@@ -292,8 +294,8 @@ test("a resumed broker keeps its replica of a partition that another leaving bro
   await one.controller.setBrokerState(node(3), "leaving", { successor: node(5) });
   await cluster.clock.until(() => holders(cluster).length === 5);
   await cluster.stop(node(4));
-  const request = { kind: "set-broker-state", nodeId: node(2), state: "active", successor: undefined } as const;
-  await answerAsController(asRouting(one), request);
+  const request = { nodeId: node(2), state: "active", successor: undefined } as const;
+  await callsOf(one).setBrokerState(request, call);
   cluster.set(id(1)).stalled.clear();
   await cluster.clock.advance(10_000);
   assert.deepEqual(voters(cluster), [1, 2, 5]);
@@ -308,8 +310,8 @@ test("a resumed broker keeps its replicas even if the controller fails right aft
   const propose = metadata.propose.bind(metadata);
   metadata.propose = (proposal, done, options) =>
     one.view.broker(node(2))?.state === "leaving" ? propose(proposal, done, options) : done(new Error("the controller has failed"));
-  const request = { kind: "set-broker-state", nodeId: node(2), state: "active", successor: undefined } as const;
-  const resume = () => answerAsController(asRouting(one), request);
+  const request = { nodeId: node(2), state: "active", successor: undefined } as const;
+  const resume = () => callsOf(one).setBrokerState(request, call);
   await Promise.allSettled([resume()]);
   metadata.propose = propose;
   await resume();

@@ -8,7 +8,7 @@ async function replicasWith(incarnations: readonly string[]): Promise<number | u
   const brokers = incarnations.map((incarnation, at) => ({ nodeId: at + 1, incarnation }));
   const requests: { replicas: number }[] = [];
   const routing = { view: { brokers: () => brokers }, admin: { createTopic: (request: { replicas: number }) => requests.push(request) } };
-  await createInternalTopic(routing as unknown as Routing, "create-coordinators");
+  await createInternalTopic(routing as unknown as Routing, { name: "coordinators", partitions: 1 });
   return requests[0]?.replicas;
 }
 

@@ -14,13 +14,10 @@ import { fetch } from "../../../src/server/routing/fetch.js";
 import { commitOffsets, committedOffsets } from "../../../src/server/routing/group-offsets.js";
 import { summarizeGroups } from "../../../src/server/routing/list-groups.js";
 import { listOffsets } from "../../../src/server/routing/list-offsets.js";
-import { answerAsController } from "../../../src/server/routing/operations/ask-controller.js";
 import { ProducerIds } from "../../../src/server/routing/producer-ids.js";
-import { answerPeer } from "../../../src/server/routing/queues/peer-requests.js";
 import type { RemoteBroker } from "../../../src/server/routing/remote-broker.js";
 import { createRouting, type Routing } from "../../../src/server/routing/routing.js";
 import { createTopic, deleteTopic, transferLeader, trim, updateTopic } from "../../../src/server/routing/topics.js";
-import { answerTransactionPeer } from "../../../src/server/routing/transactions/peer-requests.js";
 import { createLocalBroker } from "../../support/local-broker.js";
 import { localWrites } from "../../support/local-writes.js";
 import { noWorkChannel } from "../../support/no-queues.js";
@@ -57,9 +54,7 @@ function remoteBroker(routing: Routing, { caller, signal, remainingMs }: CallCon
     },
     deleteGroup: (name) => deleteGroup(routing, name, context),
     describeGroup: (name, after) => describeGroup(routing, name, after, context),
-    askQueues: (request) => answerPeer(routing, request, context),
-    askTransactions: (request) => answerTransactionPeer(routing, request),
-    askController: (request) => answerAsController(routing, request),
+    ask: (rpc, request) => routing.peers.answer(rpc, request, context),
     awaitVersions: (versions) => awaitVersions(routing, versions, context),
     changeAccess: (command) => routing.accessAdmin.changeAccess(command),
     newestAccessVersion: () => routing.accessAdmin.newestAccessVersion(),

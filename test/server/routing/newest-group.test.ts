@@ -51,7 +51,7 @@ test("without an answer of the controller, the cluster view decides", async (tes
   const { asked, unanswered } = brokers(testContext);
   // The pauses between the attempts do not keep the process alive.
   testContext.after(holdProcess());
-  unanswered.add("askController");
+  unanswered.add("ask");
   asked.groups.own("billing", replicaSetId(1), "m");
   await assert.rejects(resetOffsets(asked.routing, reset, context()), { reason: "GROUP_NOT_EMPTY" });
 });

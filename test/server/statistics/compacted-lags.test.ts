@@ -7,10 +7,10 @@ import { BatchTimes } from "../../../src/core/broker/group-offsets/batch-times.j
 import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
 import { encodeSteps } from "../../../src/core/broker/transactions/steps-codec.js";
 import { ask } from "../../../src/protocols/kafka/service/group-requests.js";
-import type { Routing } from "../../../src/server/routing/routing.js";
 import { GroupLags, type GroupLagsOptions } from "../../../src/server/statistics/group-lags.js";
 import { AT, CompactedCluster, keyedBatch } from "../../core/broker/compaction/compacted-cluster.js";
 import { FakeGroupsView } from "../../support/fake-groups-view.js";
+import { withKafkaCalls } from "../../support/with-kafka-calls.js";
 
 const HOUR_MS = 3_600_000;
 
@@ -25,8 +25,7 @@ async function setUp() {
   const writer = { table, times: new BatchTimes(leader.log, leader.machine), rateOf: () => 0 };
   const view = { partitionOf: () => ({ topic: { name: AT.topic }, partition: AT }) };
   const lags = new GroupLags({ replicas: () => [leader], view, groups, leaderships: { ifUsed: () => writer }, clock } as unknown as GroupLagsOptions);
-  const forwarder = { runEach: (_: unknown, { items, local }: { items: unknown[]; local(item: unknown): unknown }) => Promise.all(items.map(local)) };
-  const routing = { view, dataPlane, forwarder } as unknown as Routing;
+  const routing = withKafkaCalls({ view, dataPlane });
   const measure = async () => {
     await cluster.wait(60_000);
     const quire = (await lags.measure()).groups[0] ?? assert.fail();

@@ -5,14 +5,14 @@ import type { AmqpRouting } from "./amqp-routing.js";
 import { AmqpTransactions } from "./amqp-transactions.js";
 import type { StoredTopology, TemporaryQueues } from "./temporary/temporary-port.js";
 import { createTemporaryQueues } from "./temporary/temporary-queues.js";
-import { LeaseHolders } from "./topology/lease-holders.js";
+import { type AmqpCalls, defineAmqpCalls } from "./topology/amqp-calls.js";
 import { LocalTopology } from "./topology/local-topology.js";
 import type { Topology } from "./topology-port.js";
 
 /** The services of AMQP. Every broker has them, because any broker may lead a queue or be the controller. */
 export interface AmqpParts {
   readonly topology: Topology;
-  readonly leaseHolders: LeaseHolders;
+  readonly calls: AmqpCalls;
   readonly temporary: TemporaryQueues;
   readonly transactions: AmqpTransactions;
 }
@@ -21,7 +21,7 @@ export function createAmqpParts(routing: AmqpRouting, producerIds: IdSource): Am
   const temporary = createTemporaryQueues(routing, storedTopologyOf(routing.view.amqp));
   return {
     topology: new LocalTopology(routing, temporary),
-    leaseHolders: new LeaseHolders(routing),
+    calls: defineAmqpCalls(routing),
     temporary,
     transactions: new AmqpTransactions(routing, producerIds),
   };

@@ -1,16 +1,21 @@
 /** The requests with which operators and statistics reach the coordinators of Kafka's groups, and the leaders of their topics. Between brokers, they travel as JSON. */
+
+import type { Permission } from "../../../base/access/access.js";
 import { unreachable } from "../../../base/assert.js";
 import type { CallContext } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
+import { KAFKA_LEVEL } from "../../../base/feature-level.js";
 import type { Offset } from "../../../base/ids.js";
 import { limits } from "../../../base/limits.js";
 import { metadataBehind } from "../../../base/refusals.js";
+import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.js";
 import { groupNotEmpty } from "../../../core/cluster/metadata/group-change.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
 import type { GroupPlace } from "../../../server/routing/describe-group.js";
 import type { GroupOffset } from "../../../server/routing/group-offsets.js";
-import { mapSome } from "../../../server/routing/map-some.js";
-import { fromOutcome, type Outcome, toOutcome } from "../../../server/routing/peer-outcome.js";
+import { defineInternalTopic, type EnsureTopic } from "../../../server/routing/internal-topics.js";
+import { onGroup, onTopic } from "../../../server/routing/needs.js";
+import type { AskPartitions } from "../../../server/routing/peers/peer-call.js";
 import type { Routing } from "../../../server/routing/routing.js";
 import type { OffsetToCommit } from "../state/groups/kafka-groups-port.js";
 import { type CoordinatedPart, describeLocally, kafkaGroupNotFound, type ListedGroups, listLocally } from "./local-descriptions.js";
@@ -45,19 +50,37 @@ type Asked<Kind extends keyof Answers> = KafkaGroupRequest & { readonly kind: Ki
 
 const ANSWERS_AT_A_TIME = 16;
 
-/** Returns one outcome for each request, in the same order. Requires feature level 7. */
+export interface KafkaCalls {
+  readonly groups: AskPartitions<KafkaGroupRequest, unknown>;
+  readonly ensureCoordinators: EnsureTopic;
+}
+
+export const defineKafkaCalls = (routing: Routing): KafkaCalls => ({
+  groups: routing.peers.defineForPartitions<KafkaGroupRequest, unknown>({
+    kind: "kafka-groups",
+    rpc: "transactions",
+    featureLevel: KAFKA_LEVEL,
+    writes: ({ kind }) => kind === "delete" || kind === "reset",
+    requestsPerCall: () => limits.offsetsPerRequest,
+    answersAtATime: ANSWERS_AT_A_TIME,
+    needs,
+    answer: (request) => answer(routing, request),
+  }),
+  ensureCoordinators: defineInternalTopic(routing, {
+    kind: "create-group-coordinators",
+    featureLevel: KAFKA_LEVEL,
+    name: KAFKA_GROUPS_TOPIC,
+    partitions: KAFKA_GROUPS_PARTITIONS,
+  }),
+});
+
+/** Returns one outcome for each request, in the same order. */
 export function askEach<Kind extends keyof Answers>(
-  routing: Routing,
+  { kafkaCalls }: Routing,
   requests: readonly Asked<Kind>[],
   context: CallContext,
 ): Promise<(Answers[Kind] | QuireError)[]> {
-  return routing.forwarder.runEach<KafkaGroupRequest, unknown>(context, {
-    items: requests,
-    itemsPerCall: limits.offsetsPerRequest,
-    writes: requests.some(({ kind }) => kind === "delete" || kind === "reset"),
-    local: (request) => answer(routing, request),
-    remote: async (broker, some) => ((await broker.askTransactions({ kind: "kafka-groups", requests: some })) as Outcome[]).map(fromOutcome),
-  }) as Promise<(Answers[Kind] | QuireError)[]>;
+  return kafkaCalls.groups.each(requests, context) as Promise<(Answers[Kind] | QuireError)[]>;
 }
 
 export async function ask<Kind extends keyof Answers>(routing: Routing, request: Asked<Kind>, context: CallContext): Promise<Answers[Kind]> {
@@ -66,9 +89,13 @@ export async function ask<Kind extends keyof Answers>(routing: Routing, request:
   return outcome as Answers[Kind];
 }
 
-/** Answers the requests of another broker. */
-export const answerKafkaGroupPeer = (routing: Routing, requests: readonly KafkaGroupRequest[]): Promise<readonly Outcome[]> =>
-  mapSome(requests, ANSWERS_AT_A_TIME, (request) => answer(routing, request).then((answer): Outcome => ({ answer }), toOutcome));
+function needs(request: KafkaGroupRequest): Permission[] {
+  // The broker that asks leaves out the groups that its caller may not see.
+  if (request.kind === "list") return [];
+  if (request.kind === "lag") return [onTopic("describe", request.topic)];
+  if (request.kind === "reset") return [onGroup("read", request.group), ...request.offsets.map(({ topic }) => onTopic("read", topic))];
+  return [onGroup(request.kind, request.group)];
+}
 
 async function answer(routing: Routing, request: KafkaGroupRequest): Promise<Answers[keyof Answers]> {
   const { dataPlane, view } = routing;

@@ -7,7 +7,6 @@ import type { Offset } from "../../../base/ids.js";
 import { KAFKA_GROUPS_TOPIC } from "../../../base/topics/coordinator-topic.js";
 import { type DescribedPartition, type GroupDescription, type GroupPlace, type GroupSummary, visibleSummary } from "../../../server/routing/describe-group.js";
 import type { GroupOffset } from "../../../server/routing/group-offsets.js";
-import { ensureInternalTopic } from "../../../server/routing/internal-topics.js";
 import type { GroupSelection } from "../../../server/routing/list-groups.js";
 import { listOffsets } from "../../../server/routing/list-offsets.js";
 import { catchUpWithTopic } from "../../../server/routing/newest-topic.js";
@@ -88,7 +87,7 @@ export async function resetKafkaOffsets(routing: Routing, reset: OffsetReset, co
     const message = `Kafka's groups need feature level ${KAFKA_LEVEL}, and the cluster has level ${featureLevel}; upgrade all brokers, then run: quire cluster upgrade`;
     throw new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel: KAFKA_LEVEL } });
   }
-  await ensureInternalTopic(routing, "create-group-coordinators", context);
+  await routing.kafkaCalls.ensureCoordinators(context);
   const queries = partitions.map((at) => ({ ...at, position: positionOf(at) }));
   const targets = await listOffsets(routing, queries, context);
   const results = partitions.map((at, i): ResetResult => {

@@ -1,8 +1,9 @@
 import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, unary } from "../../../api/method-row.js";
-import { altersCluster, describesCluster, onCluster, onTopic } from "../../../api/security/needs.js";
+import { altersCluster, describesCluster } from "../../../api/security/needs.js";
 import { READ, writeOf } from "../../../api/security/usage.js";
 import { shortened } from "../../../base/shown.js";
 import { whole } from "../../../server/listener/grpc/method-rules.js";
+import { onCluster, onTopic } from "../../../server/routing/needs.js";
 import { backupService, mqttService } from "../../../wire/services.js";
 import { mappingLimits } from "../model/mapping.js";
 import { mqttLimits } from "../model/mqtt-limits.js";

@@ -2,6 +2,7 @@ import { setMaxListeners } from "node:events";
 import type { ProducerIds } from "../../../server/routing/producer-ids.js";
 import { MqttOperator } from "./admin/mqtt-operator.js";
 import { SessionBackup } from "./backup/session-backup.js";
+import { defineMqttControllerCalls, type MqttControllerCalls } from "./controller-calls.js";
 import { Coordinators } from "./coordinator/coordinators.js";
 import { DroppedMessages } from "./dropped-messages.js";
 import { MessageCache } from "./feed/message-cache.js";
@@ -18,6 +19,7 @@ import { Retained } from "./retained/retained.js";
 export class MqttParts {
   readonly lines: Lines;
   readonly calls: LineCalls;
+  readonly controllerCalls: MqttControllerCalls;
   readonly dropped: DroppedMessages;
   readonly mappings: Mappings;
   readonly retained: Retained;
@@ -34,6 +36,7 @@ export class MqttParts {
     setMaxListeners(0, this.stopped);
     this.lines = new Lines(routing);
     this.calls = new LineCalls(routing, this.lines, this.stopped);
+    this.controllerCalls = defineMqttControllerCalls(routing);
     this.dropped = new DroppedMessages(routing);
     this.mappings = new LocalMappings(routing);
     this.retained = new Retained(routing, { mappings: this.mappings, calls: this.calls, dropped: this.dropped.count });

@@ -1,7 +1,8 @@
 import { ADMIN_MS, APPEND_MS, LOOKUP_MS, type MethodRow, unary } from "../../../api/method-row.js";
-import { filtered, onTopic } from "../../../api/security/needs.js";
+import { filtered } from "../../../api/security/needs.js";
 import { READ, writeOf } from "../../../api/security/usage.js";
 import { whole } from "../../../server/listener/grpc/method-rules.js";
+import { onTopic } from "../../../server/routing/needs.js";
 import { backupService, transactionService } from "../../../wire/services.js";
 import { countHalfMessages, decideHalfMessage, exportHalfMessages, listHalfMessages, restoreHalfMessages } from "./half-message-service.js";
 

@@ -1,9 +1,14 @@
-/** The requests about half messages that brokers send each other, as JSON. All can be repeated. From feature level 9 on. */
+/** The requests about half messages that brokers send each other, as JSON. All can be repeated. */
+
+import type { Permission } from "../../../base/access/access.js";
 import { unreachable } from "../../../base/assert.js";
 import type { CallContext } from "../../../base/call-context.js";
 import { toQuireError } from "../../../base/errors.js";
+import { ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
 import type { NodeId } from "../../../base/ids.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
+import { brokersOnly, onTopic } from "../../../server/routing/needs.js";
+import type { Ask } from "../../../server/routing/peers/peer-call.js";
 import type { HalfDecision, HalfMessage, HalfSelection, ListedHalfMessage } from "../state/half-messages-port.js";
 import type { Sender } from "./live-producers.js";
 import type { RocketmqRouting } from "./rocketmq-routing.js";
@@ -20,10 +25,29 @@ interface HalfRequests {
 }
 
 type Kind = keyof HalfRequests;
-export type HalfRequest = { [Each in Kind]: Parameters<HalfRequests[Each]>[0] & TopicPartition & { readonly kind: Each } }[Kind];
-export type HalfAnswer<Asked extends Kind = Kind> = ReturnType<HalfRequests[Asked]>;
+type HalfRequest = { [Each in Kind]: Parameters<HalfRequests[Each]>[0] & TopicPartition & { readonly kind: Each } }[Kind];
+type HalfAnswer<Asked extends Kind = Kind> = ReturnType<HalfRequests[Asked]>;
 
-export async function answerHalfRequest({ dataPlane: { halfMessages }, liveProducers }: RocketmqRouting, request: HalfRequest): Promise<HalfAnswer> {
+export type HalfCalls = Ask<{ readonly request: HalfRequest }, HalfAnswer>;
+
+export const defineHalfCalls = (routing: RocketmqRouting): HalfCalls =>
+  routing.peers.define({
+    kind: "half-messages",
+    rpc: "transactions",
+    featureLevel: ROCKETMQ_LEVEL,
+    to: ({ request }) => request,
+    writes: ({ request }) => request.kind !== "list",
+    needs: ({ request }) => needs(request),
+    answer: ({ request }) => answer(routing, request),
+  });
+
+function needs(request: HalfRequest): Permission[] {
+  if (request.kind === "producers" || request.kind === "check") return brokersOnly();
+  if (request.kind === "list") return [onTopic("read", request.topic)];
+  return [onTopic(request.kind === "decide" && request.user === undefined ? "alter" : "write", request.topic)];
+}
+
+async function answer({ dataPlane: { halfMessages }, liveProducers }: RocketmqRouting, request: HalfRequest): Promise<HalfAnswer> {
   switch (request.kind) {
     case "store":
       await halfMessages.at(request).store(request.message);
@@ -48,18 +72,11 @@ export async function askHalfLeader<Request extends HalfRequest>(
   request: Request,
   context: CallContext,
 ): Promise<HalfAnswer<Request["kind"]>> {
-  const run = (writes: boolean): Promise<unknown> =>
-    routing.forwarder.run<unknown>(context, {
-      to: request,
-      writes,
-      local: () => answerHalfRequest(routing, request),
-      remote: (broker) => broker.askTransactions({ kind: "half-messages", request }),
-    });
   const repeat = (first: unknown): Promise<unknown> => {
     if (toQuireError(first).reason !== "WRITE_OUTCOME_UNKNOWN" || context.signal.aborted) throw first;
-    return run(false).catch((second: unknown) => Promise.reject(toQuireError(second).retry === "never" ? second : first));
+    return routing.halfCalls.again({ request }, context).catch((second: unknown) => Promise.reject(toQuireError(second).retry === "never" ? second : first));
   };
-  return (await run(request.kind !== "list").catch(repeat)) as HalfAnswer<Request["kind"]>;
+  return (await routing.halfCalls({ request }, context).catch(repeat)) as HalfAnswer<Request["kind"]>;
 }
 
 /** Returns undefined if the broker does not answer. */
@@ -69,8 +86,6 @@ export async function askHalfBroker<Request extends HalfRequest>(
   request: Request,
   context: CallContext,
 ): Promise<HalfAnswer<Request["kind"]> | undefined> {
-  const remote = routing.forwarder.broker(nodeId, context);
-  const answer =
-    nodeId === routing.view.self ? answerHalfRequest(routing, request) : remote?.askTransactions({ kind: "half-messages", request }).catch(() => undefined);
-  return (await answer) as HalfAnswer<Request["kind"]> | undefined;
+  const answer = routing.halfCalls.at(nodeId, { request }, context);
+  return (await (nodeId === routing.view.self ? answer : answer.catch(() => undefined))) as HalfAnswer<Request["kind"]> | undefined;
 }

@@ -6,7 +6,7 @@ import type { GroupVersionAdmin } from "../../../core/cluster/group-info.js";
 import type { MovesAdmin } from "../../../core/cluster/move-info.js";
 import type { MqttAdmin } from "../../../protocols/mqtt/state/mappings/mqtt-info.js";
 
-/** The parts of the controller that answer a `ControllerRequest`. */
+/** The parts of the controller that answer the `ControllerCalls`. */
 export type OperationsAdmin = MovesAdmin &
   BrokersAdmin &
   BalanceAdmin &

@@ -26,19 +26,12 @@ type Child = FlowRelative & { readonly parent: number; readonly parentNode: numb
 const LIST_BYTES = 3 * MIB;
 const JOB_BYTES = 48;
 
-/** Every request can be repeated, so none counts as a write. */
 export function askFlows<Kind extends FlowKind>(
   routing: Routing,
-  given: FlowRequest<Kind> & { readonly kind: Kind },
+  request: FlowRequest<Kind> & { readonly kind: Kind },
   context: CallContext,
 ): Promise<FlowAnswer<Kind>> {
-  const request = given as FlowRequest;
-  return routing.forwarder.run<unknown>(context, {
-    to: { topic: request.topic, partition: request.partition },
-    writes: false,
-    local: () => routing.queues.answerFlows(request),
-    remote: (broker) => broker.askQueues({ kind: "flows", request }),
-  }) as Promise<FlowAnswer<Kind>>;
+  return routing.queueCalls.flows({ request: request as FlowRequest }, context) as Promise<FlowAnswer<Kind>>;
 }
 
 /** Returns the jobs of the flow with this job, level by level, as far as they fit into a response. Empty if the job is in no known flow. */

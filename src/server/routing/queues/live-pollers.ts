@@ -3,34 +3,35 @@
 import { countdown, ownCall } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
+import type { AskBroker } from "../peers/peer-call.js";
 import type { Routing } from "../routing.js";
-import { askBroker, type PeerAnswer, type PeerRequest } from "./peer-requests.js";
 
 const ANSWER_MS = 1_000;
 
 /** Returns the answers of the connected brokers that give one. @throws QuireError NOT_READY with `needsAll`, if one gives none */
-export async function askAll<Kind extends "connected" | "users">(
+export async function askAll<Request, Answer>(
   routing: Routing,
-  request: PeerRequest<Kind> & { readonly kind: Kind },
+  ask: AskBroker<Request, Answer>,
+  request: NoInfer<Request>,
   { needsAll = false } = {},
-): Promise<PeerAnswer<Kind>[]> {
+): Promise<Answer[]> {
   const context = ownCall(countdown(routing.clock, ANSWER_MS));
   const brokers = routing.view.brokers().filter(({ nodeId }) => routing.view.isAlive(nodeId));
-  const outcomes = await Promise.allSettled(brokers.map(({ nodeId }) => askBroker<Kind>(routing, nodeId, request, context)));
+  const outcomes = await Promise.allSettled(brokers.map(({ nodeId }) => ask(nodeId, request, context)));
   const silent = needsAll && brokers.find((_, at) => outcomes[at]?.status === "rejected");
   if (silent) throw new QuireError("NOT_READY", `broker ${silent.nodeId} has not named its consumers within ${ANSWER_MS} ms; try again in a moment`);
-  return outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value as PeerAnswer<Kind>] : []));
+  return outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : []));
 }
 
 export async function liveAmong(routing: Routing, named: readonly string[], { needsAll = false } = {}): Promise<ReadonlySet<string>> {
   const workers = [...new Set(named)];
   if (workers.every((worker) => routing.queues.pollers.isConnected(worker))) return new Set(workers);
-  return new Set((await askAll(routing, { kind: "connected", workers }, { needsAll })).flat());
+  return new Set((await askAll(routing, routing.queueCalls.connected, { workers }, { needsAll })).flat());
 }
 
 /** Returns the live consumers that have recently received from a group with its present filter. A silent broker hides its own. */
 export async function livePollersOf(routing: Routing, { id, settings }: QueueGroupInfo): Promise<ReadonlySet<string>> {
-  const users = await askAll(routing, { kind: "users", group: id, where: settings.filter?.where ?? "" });
+  const users = await askAll(routing, routing.queueCalls.users, { group: id, where: settings.filter?.where ?? "" });
   const named = users.flatMap(({ pollers }) => pollers);
   return await liveAmong(routing, named);
 }

@@ -11,7 +11,6 @@ import { append, type PlainRecord } from "../append.js";
 import type { Routing } from "../routing.js";
 import { createTopic } from "../topics.js";
 import { askFlows } from "./flows.js";
-import { askController } from "./peer-requests.js";
 import { deadLetterRefusal, scheduleRefusal } from "./queue-authors.js";
 
 const FLOWS_MS = 3_000;
@@ -34,8 +33,8 @@ export const queueCluster = (routing: Routing, codec: RecordCodec, served: Serve
   scheduleRefusal: (schedule) => scheduleRefusal(routing, schedule),
   askFlows: (request) => askFlows(routing, request, ownCall(countdown(routing.clock, FLOWS_MS))),
   served,
-  borrowPermits: (group, reports) => askController(routing, { kind: "permits", group, reports }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
-  borrow: (group, demands) => askController(routing, { kind: "borrow", group, demands }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
+  borrowPermits: (group, reports) => routing.queueCalls.permits({ group, reports }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
+  borrow: (group, demands) => routing.queueCalls.borrow({ group, demands }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
 });
 
 /** Creates a topic with one partition that is as durable as the topic of the jobs, and accepts large records if that one does. */

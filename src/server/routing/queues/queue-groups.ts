@@ -15,7 +15,7 @@ import type { ConfigureQueue, QueueChange, QueueCommand, QueueGroupInfo } from "
 import { awaitView } from "../await-view.js";
 import type { Routing } from "../routing.js";
 import { checkReady } from "../topics.js";
-import { allAnswered, askBroker, askController, askPartitions } from "./peer-requests.js";
+import { allAnswered, askPartitions } from "./peer-requests.js";
 import { withCheckedKeeping } from "./results/results-level.js";
 
 /** The maximum time that a request waits until this broker has applied a change. */
@@ -30,7 +30,7 @@ export async function changeQueues(routing: Routing, command: QueueCommand, cont
   const { view } = routing;
   checkReady(view);
   if (view.featureLevel < QUEUES_LEVEL) throw queuesNotEnabled(view.featureLevel);
-  const change = await askController(routing, { kind: "change", command }, context);
+  const change = await routing.queueCalls.change({ command }, context);
   const isVisible = (): boolean => routing.queues.view.version >= change.version;
   if (!isVisible()) await awaitView(routing, Math.min(VISIBLE_MS_MAX, context.remainingMs() * 0.9), context.signal, isVisible);
   return change;
@@ -113,7 +113,7 @@ async function awaitBeginning(routing: Routing, group: QueueGroupInfo, context: 
 /** Waits until the leaders obey new settings, such as a pause. A leader that does not answer is no error, because the change is committed. */
 async function awaitLeaders(routing: Routing, { topic }: QueueGroupInfo, versionMin: number, context: CallContext): Promise<void> {
   const soon: CallContext = { ...context, remainingMs: () => Math.min(LEADERS_MS_MAX, context.remainingMs() * 0.5) };
-  await Promise.allSettled(leadersOf(routing, [topic]).map((nodeId) => askBroker(routing, nodeId, { kind: "report", groups: [], versionMin }, soon)));
+  await Promise.allSettled(leadersOf(routing, [topic]).map((nodeId) => routing.queueCalls.report(nodeId, { groups: [], versionMin }, soon)));
 }
 
 /** Returns a group. Asks the controller before it answers that there is none. With `create`, a missing group is created. */
@@ -135,13 +135,13 @@ export function leadersOf({ view }: Routing, topics: Iterable<string>): NodeId[]
 
 /** Returns one report for each group. It lacks the partitions whose leader is unknown or does not answer. */
 export async function reportQueues(routing: Routing, groups: readonly QueueGroupInfo[], context: CallContext): Promise<QueueReport[]> {
-  const request = { kind: "report", groups: groups.map(({ id }) => id) } as const;
+  const request = { groups: groups.map(({ id }) => id) };
   const soon: CallContext = { ...context, remainingMs: () => Math.min(REPORT_MS_MAX, context.remainingMs() * 0.8) };
   const brokers = leadersOf(
     routing,
     groups.map(({ topic }) => topic),
   );
-  const reports = (await Promise.all(brokers.map((nodeId) => askBroker(routing, nodeId, request, soon).catch(() => [])))).flat();
+  const reports = (await Promise.all(brokers.map((nodeId) => routing.queueCalls.report(nodeId, request, soon).catch(() => [])))).flat();
   return groups.map(({ id }) => {
     // While a partition moves, two brokers may report it.
     const seen = new Set<number>();

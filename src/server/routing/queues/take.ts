@@ -8,7 +8,7 @@ import { type TakeTerms, takeJobs } from "../../../core/broker/queues/take-jobs.
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
 import { awaitView } from "../await-view.js";
 import type { Routing } from "../routing.js";
-import { askBroker, type PeerRequest } from "./peer-requests.js";
+import type { PeekRequest } from "./queue-calls.js";
 import { leadersOf } from "./queue-groups.js";
 
 export interface TakeRequest extends TakeTerms {
@@ -38,7 +38,7 @@ export async function take(routing: Routing, group: QueueGroupInfo, request: Tak
   const { receipts } = request;
   const waitMsMin = isLimited(group.settings) || hasTenantLimits(group.settings) ? LIMITED_WAIT_MS_MIN : 0;
   const endMs = clock.monotonicMs() + Math.min(Math.max(waitMsMin, request.waitMs), context.remainingMs() * 0.9);
-  const look = { kind: "peek", group: group.id, waitMs: 0, attempt: receipts?.attempt } as const;
+  const look = { group: group.id, waitMs: 0, attempt: receipts?.attempt } as const;
   for (;;) {
     // Throws if the group was deleted meanwhile.
     const { filterVersion = 0 } = routing.queues.queue(group.id).info;
@@ -49,7 +49,7 @@ export async function take(routing: Routing, group: QueueGroupInfo, request: Tak
     const ranked = peeked.filter(({ priority }) => priority >= 0).map(({ nodeId, priority }) => ({ nodeId, rank: priority * weight + random.below(1_000) }));
     for (const { nodeId } of ranked.sort((a, b) => b.rank - a.rank)) {
       if (context.signal.aborted) return [];
-      const leases = await takeAt(routing, nodeId, { kind: "take", group: group.id, ...request }, context).catch(() => []);
+      const leases = await takeAt(routing, nodeId, { group: group.id, ...request }, context).catch(() => []);
       if (leases.length > 0) return leases;
     }
     // Jobs that were announced but not handed out are being read from disk, or were taken by others.
@@ -61,9 +61,9 @@ export async function take(routing: Routing, group: QueueGroupInfo, request: Tak
   }
 }
 
-async function takeAt(routing: Routing, nodeId: NodeId, request: PeerRequest<"take">, context: CallContext): Promise<LeaseDelivery[]> {
+async function takeAt(routing: Routing, nodeId: NodeId, request: TakeTerms & { readonly group: number }, context: CallContext): Promise<LeaseDelivery[]> {
   if (nodeId === routing.view.self) return await takeJobs(routing.queues.queue(request.group), request, routing.random);
-  const leases = await askBroker(routing, nodeId, request, request.receipts === undefined ? context : ownCall(countdown(routing.clock, GRANT_MS)));
+  const leases = await routing.queueCalls.take(nodeId, request, request.receipts === undefined ? context : ownCall(countdown(routing.clock, GRANT_MS)));
   return leases.map((lease) => ({ ...lease, records: Buffer.from(lease.records, "base64") }));
 }
 
@@ -73,7 +73,7 @@ async function waitForJobs(routing: Routing, brokers: readonly NodeId[], group: 
   const end = (): void => over.abort();
   const unwatch = onAbort(context.signal, end);
   for (const nodeId of brokers) {
-    void peek(routing, nodeId, { kind: "peek", group: group.id, waitMs }, { ...context, signal })
+    void peek(routing, nodeId, { group: group.id, waitMs }, { ...context, signal })
       .then((priorities) => (priorities === 0 ? awaitView(routing, RETRY_MS, signal, () => false) : undefined))
       .then(end);
   }
@@ -83,7 +83,7 @@ async function waitForJobs(routing: Routing, brokers: readonly NodeId[], group: 
 }
 
 /** A broker that does not answer has no jobs. */
-function peek(routing: Routing, nodeId: NodeId, request: PeerRequest<"peek">, context: CallContext): Promise<PrioritySet> {
+function peek(routing: Routing, nodeId: NodeId, request: PeekRequest, context: CallContext): Promise<PrioritySet> {
   const soon = { ...context, remainingMs: () => Math.min(request.waitMs + ANSWER_MS, context.remainingMs()) };
-  return askBroker(routing, nodeId, request, soon).catch(() => 0);
+  return routing.queueCalls.peek(nodeId, request, soon).catch(() => 0);
 }

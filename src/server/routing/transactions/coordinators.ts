@@ -1,6 +1,5 @@
 import type { CallContext } from "../../../base/call-context.js";
 import { COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import { ensureInternalTopic } from "../internal-topics.js";
 import type { Routing } from "../routing.js";
 
 /**
@@ -11,5 +10,5 @@ import type { Routing } from "../routing.js";
 export async function ensureCoordinators(routing: Routing, context: CallContext): Promise<void> {
   if (routing.view.topic(COORDINATOR_TOPIC) !== undefined) return;
   routing.transactions.checkEnabled();
-  await ensureInternalTopic(routing, "create-coordinators", context);
+  await routing.transactionCalls.ensureCoordinators(context);
 }

@@ -24,7 +24,7 @@ export async function listTransactions(routing: Routing, context: CallContext): 
   transactions.checkEnabled();
   const soon: CallContext = { ...context, remainingMs: () => Math.min(REPORT_MS_MAX, context.remainingMs() * 0.4) };
   const brokers = view.brokers().map(({ nodeId }) => nodeId);
-  const answers = await Promise.all(brokers.map((nodeId) => reportOf(routing, nodeId, soon)));
+  const answers = await Promise.all(brokers.map((nodeId) => routing.transactionCalls.report(nodeId, {}, soon).catch(() => undefined)));
   const reports = answers.filter((report) => report !== undefined);
   const { open, total } = mergeTransactions(reports.flatMap((report) => report.open));
   const questions = open.map(({ producerId }) => ({ kind: "describe", ...coordinatorOf(producerId), producerId }) as const);
@@ -38,10 +38,4 @@ export async function listTransactions(routing: Routing, context: CallContext): 
     holdMsP50: highest("holdMsP50"),
     holdMsP99: highest("holdMsP99"),
   };
-}
-
-async function reportOf({ view, transactions, forwarder }: Routing, nodeId: NodeId, context: CallContext): Promise<TransactionReport | undefined> {
-  if (nodeId === view.self) return transactions.report();
-  const answer = forwarder.broker(nodeId, context)?.askTransactions({ kind: "report" });
-  return (await answer?.catch(() => undefined)) as TransactionReport | undefined;
 }

@@ -4,15 +4,15 @@ import { type CallContext, ownCall } from "../../../../src/base/call-context.js"
 import type { QuireError } from "../../../../src/base/errors.js";
 import { limits } from "../../../../src/base/limits.js";
 import type { TopicPartition } from "../../../../src/core/cluster/view.js";
-import { answerKafkaGroupPeer } from "../../../../src/protocols/kafka/service/group-requests.js";
 import { listKafkaGroups } from "../../../../src/protocols/kafka/service/kafka-group-admin.js";
 import { describeLocally } from "../../../../src/protocols/kafka/service/local-descriptions.js";
 import { kafkaCoordinatorOf } from "../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
 import { firstPlace, lastPlace } from "../../../../src/server/routing/describe-group.js";
-import { fromOutcome } from "../../../../src/server/routing/peer-outcome.js";
+import { fromOutcome, type Outcome } from "../../../../src/server/routing/peer-outcome.js";
 import type { Routing } from "../../../../src/server/routing/routing.js";
 import { FakeClock } from "../../../support/fake-clock.js";
 import { FakeView } from "../../../support/fake-view.js";
+import { withKafkaCalls } from "../../../support/with-kafka-calls.js";
 
 /** The names are so long that the list of each coordinator has several parts. */
 const NAMES = Array.from({ length: 400 }, (_, at) => String(at).padStart(3, "0").padEnd(1_000, "."));
@@ -23,12 +23,11 @@ function coordinator({ partition }: TopicPartition): unknown {
   return { list: () => own.map(describe), describe, stored: { groups: new Map() } };
 }
 
-const routing = {
+const routing = withKafkaCalls({
   clock: new FakeClock(),
   view: { topic: () => ({ assignments: [{ partition: 0 }, { partition: 1 }] }), partition: () => undefined },
   dataPlane: { kafkaGroups: { at: coordinator } },
-  forwarder: { runEach: (_: unknown, { items, local }: { items: unknown[]; local(item: unknown): unknown }) => Promise.all(items.map(local)) },
-} as unknown as Routing;
+});
 
 async function listAll(context: CallContext): Promise<string[]> {
   const names: string[] = [];
@@ -69,8 +68,15 @@ test("the members of a group whose pattern matches many topics are described in 
 
 test("a coordinator that does not know a partition of a reset yet asks for a retry", async () => {
   const kafkaGroups = { of: () => ({ describe: () => undefined }) };
-  const behind = { view: new FakeView(1), dataPlane: { kafkaGroups } } as unknown as Routing;
+  const behind = withKafkaCalls({ view: new FakeView(1), dataPlane: { kafkaGroups } });
   const reset = { kind: "reset", ...kafkaCoordinatorOf("g"), group: "g", offsets: [{ topic: "new", partition: 0, offset: 0 }], validateOnly: false } as const;
-  const [outcome] = (await answerKafkaGroupPeer(behind, [reset])).map(fromOutcome);
+  const request = { kind: "kafka-groups", requests: [reset] };
+  const [outcome] = (
+    (await behind.peers.answer(
+      "transactions",
+      request,
+      ownCall(() => 1_000),
+    )) as Outcome[]
+  ).map(fromOutcome);
   assert.equal((outcome as QuireError).reason, "NOT_READY");
 });

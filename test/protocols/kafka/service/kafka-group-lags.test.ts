@@ -8,10 +8,10 @@ import { askEach } from "../../../../src/protocols/kafka/service/group-requests.
 import { KafkaGroupLags, type KafkaGroupLagsOptions } from "../../../../src/protocols/kafka/service/kafka-group-lags.js";
 import type { KafkaGroupCoordinator } from "../../../../src/protocols/kafka/state/groups/kafka-group-coordinator.js";
 import { StoredGroups } from "../../../../src/protocols/kafka/state/groups/stored-groups.js";
-import type { Routing } from "../../../../src/server/routing/routing.js";
 import { fixture } from "../../../core/broker/fixture.js";
 import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { FakeView } from "../../../support/fake-view.js";
+import { withKafkaCalls } from "../../../support/with-kafka-calls.js";
 
 /** A group whose member owns `orders/0`. Without `ofLeader`, that partition ends at offset 10, and its records are an hour old. */
 function setUp(ofLeader?: KafkaGroupLagsOptions["lagsAt"]) {
@@ -51,8 +51,7 @@ test("a Kafka group whose offset is in an aborted transaction is stalled at the 
   const { view, replica, dataPlane } = fixture();
   replica.add(["done", "aborted", "aborted", "stuck", "waiting"]);
   replica.machine.stateOf(AbortedOffsets).offsets.add(1, 3);
-  const forwarder = { runEach: (_: unknown, { items, local }: { items: unknown[]; local(item: unknown): unknown }) => Promise.all(items.map(local)) };
-  const routing = { view, dataPlane, forwarder } as unknown as Routing;
+  const routing = withKafkaCalls({ view, dataPlane });
   const context = ownCall(() => 1_000);
   const { clock, commit, report } = setUp((offsets) =>
     askEach<"lag">(

@@ -4,7 +4,6 @@ import { AMQP_LEVEL } from "../../../../base/feature-level.js";
 import type { NodeId } from "../../../../base/ids.js";
 import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
-import { askController } from "../../../../server/routing/operations/ask-controller.js";
 import { toRefusal } from "../../../../server/routing/peer-outcome.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 
@@ -154,7 +153,7 @@ export class MetadataLease {
     // A controller of a lower level does not know the request.
     if (view.featureLevel < AMQP_LEVEL) return undefined;
     const askedMs = clock.monotonicMs();
-    const version = await askController(this.#routing, { kind: "amqp-version", holder: view.self }, ownCall(countdown(clock, ANSWER_MS_MAX))).catch(toRefusal);
+    const version = await this.#routing.amqp.calls.version({ holder: view.self }, ownCall(countdown(clock, ANSWER_MS_MAX))).catch(toRefusal);
     return typeof version === "number" ? { version, askedMs, controller: view.controller } : undefined;
   }
 }

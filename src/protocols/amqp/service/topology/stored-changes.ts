@@ -5,7 +5,6 @@ import { retryDelayMs } from "../../../../base/retry.js";
 import { delay } from "../../../../base/waiting.js";
 import { awaitBrokers, BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
-import { askController } from "../../../../server/routing/operations/ask-controller.js";
 import { toRefusal } from "../../../../server/routing/peer-outcome.js";
 import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.js";
 import type { AmqpRouting } from "../amqp-routing.js";
@@ -51,7 +50,7 @@ export class StoredChanges {
   async change(command: AmqpCommand, context: CallContext): Promise<AmqpOutcome> {
     const { view, clock } = this.#routing;
     const outcome = await retrying(this.#routing, context, isFailover, () =>
-      askController(this.#routing, { kind: "change-amqp", command }, ownCall(countdown(clock, ATTEMPT_MS_MAX), context.signal)),
+      this.#routing.amqp.calls.change({ command }, ownCall(countdown(clock, ATTEMPT_MS_MAX), context.signal)),
     );
     const isVisible = (): boolean => view.amqp.version >= outcome.version;
     const visible = isVisible() ? undefined : awaitView(this.#routing, Math.min(RETRY_MS_MAX, context.remainingMs()), context.signal, isVisible);
@@ -74,7 +73,7 @@ export class StoredChanges {
     const unhurried = ownCall(() => Number.POSITIVE_INFINITY);
     const holders = await awaitBrokers(this.#routing, { amqpVersion }, unhurried);
     if (holders.length === 0 || leftMs() === 0 || view.featureLevel < LEASE_HOLDERS_LEVEL) return;
-    const leasedMs = await askController(this.#routing, { kind: "amqp-leases", holders }, ownCall(leftMs)).catch(toRefusal);
+    const leasedMs = await this.#routing.amqp.calls.leases({ holders }, ownCall(leftMs)).catch(toRefusal);
     const waitMs = typeof leasedMs === "number" ? Math.min(leasedMs, leftMs()) : leftMs();
     if (waitMs > 0) await delay(clock, Math.ceil(waitMs));
   }

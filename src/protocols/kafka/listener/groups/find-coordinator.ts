@@ -1,7 +1,6 @@
 import type { QuireError } from "../../../../base/errors.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
-import { ensureInternalTopic } from "../../../../server/routing/internal-topics.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type { Coordinator, FindCoordinatorRequest, FindCoordinatorResponse } from "../../protocol/generated/find-coordinator.js";
 import { checkGroupId } from "../../state/groups/group-refusals.js";
@@ -47,7 +46,7 @@ async function placeOf({ routing }: KafkaEdge, keyType: number, key: string, cal
     if (!(await call.may("describe", "group", key))) return refused(ErrorCode.GROUP_AUTHORIZATION_FAILED);
     const invalid = checkGroupId(key, { mayBeEmpty: true });
     if (invalid !== undefined) return refused(ErrorCode.INVALID_GROUP_ID, invalid.message);
-    await ensureInternalTopic(routing, "create-group-coordinators", call);
+    await routing.kafkaCalls.ensureCoordinators(call);
     return kafkaCoordinatorOf(key);
   } catch (thrown) {
     const code = toErrorCode(thrown, "producer");

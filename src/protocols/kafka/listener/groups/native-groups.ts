@@ -7,7 +7,6 @@ import type { TopicPartition } from "../../../../core/cluster/view.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
 import { firstPlace, partitionsOf } from "../../../../server/routing/describe-group.js";
 import { committedOffsets } from "../../../../server/routing/group-offsets.js";
-import { ensureInternalTopic } from "../../../../server/routing/internal-topics.js";
 import { askPartitions } from "../../../../server/routing/queues/peer-requests.js";
 import { forPartitions, reportQueues } from "../../../../server/routing/queues/queue-groups.js";
 import type { Routing } from "../../../../server/routing/routing.js";
@@ -39,7 +38,7 @@ export class NativeGroups {
     const all = new Set([...groups.groups().map(({ name }) => name), ...this.#queuesByName.keys()]);
     const names = [...all].filter((name) => maySee(call, "group", name) && this.has(name, call));
     if (names.length === 0) return [];
-    await ensureInternalTopic(this.#routing, "create-group-coordinators", call);
+    await this.#routing.kafkaCalls.ensureCoordinators(call);
     const coordinatorOf = (name: string): number | undefined => {
       const partition = view.partition(kafkaCoordinatorOf(name));
       return partition && view.leader(partition.replicaSetId)?.nodeId;

@@ -1,6 +1,5 @@
 /** The requests by which a producer names the participants of its transaction before it writes to them. */
 import { metadataBehind } from "../../../../base/refusals.js";
-import { ensureInternalTopic } from "../../../../server/routing/internal-topics.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type { AddOffsetsToTxnRequest, AddOffsetsToTxnResponse } from "../../protocol/generated/add-offsets-to-txn.js";
 import type { AddPartitionsToTxnRequest, AddPartitionsToTxnResponse } from "../../protocol/generated/add-partitions-to-txn.js";
@@ -37,7 +36,7 @@ export function addOffsetsToTxn(edge: TransactionEdge, request: AddOffsetsToTxnR
   const refuse = (errorCode: number): AddOffsetsToTxnResponse => ({ errorCode });
   return edge.withId(call, { transactionalId, fencedFrom: 2 }, refuse, async (coordinator) => {
     if (!(await call.may("read", "group", groupId))) return refuse(ErrorCode.GROUP_AUTHORIZATION_FAILED);
-    await ensureInternalTopic(routing, "create-group-coordinators", call);
+    await routing.kafkaCalls.ensureCoordinators(call);
     const at = kafkaCoordinatorOf(groupId);
     const participant = routing.view.partition(at)?.replicaSetId;
     if (participant === undefined) throw metadataBehind(routing.view.self, at.topic);

@@ -3,7 +3,6 @@ import { countdown, ownCall } from "../../../../base/call-context.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Counter } from "../../../../base/ports.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
-import { ensureInternalTopic } from "../../../../server/routing/internal-topics.js";
 import { NameAccess } from "../../../../server/security/name-access.js";
 import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
@@ -77,7 +76,7 @@ export class Host implements Sessions, HostParts {
     const call = ownCall(countdown(routing.clock, mqttLimits.requestMs));
     const create = async (): Promise<void> => {
       await routing.mqtt.mappings.prepare();
-      await ensureInternalTopic(routing, "create-mqtt-coordinators", call);
+      await routing.mqtt.controllerCalls.ensureCoordinators(call);
     };
     this.#preparing ??= retrying(routing, routing.mqtt.stopped, create, ({ retry }) => retry === "never" || call.remainingMs() === 0).finally(() => {
       this.#preparing = undefined;

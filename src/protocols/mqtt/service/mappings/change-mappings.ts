@@ -7,7 +7,6 @@ import { checkTopicName } from "../../../../base/names.js";
 import { topicNotFound } from "../../../../base/refusals.js";
 import { abortable } from "../../../../base/waiting.js";
 import { awaitBrokers } from "../../../../server/routing/await-brokers.js";
-import { askController } from "../../../../server/routing/operations/ask-controller.js";
 import { checkReady } from "../../../../server/routing/topics.js";
 import { type ChangedMappings, checkMappingFilters, DEFAULT_MQTT_TOPIC, type MappingTable } from "../../model/mapping.js";
 import type { MappingsChange } from "../../state/mappings/mqtt-info.js";
@@ -39,7 +38,7 @@ export async function setMappings(routing: MqttRouting, change: MappingsChange, 
     topics,
     ownCall(() => context.remainingMs(), context.signal),
   );
-  const table = await askController(routing, { kind: "change-mqtt", command: { ...change, kind: "set-mqtt-mappings", added } }, context);
+  const table = await routing.mqtt.controllerCalls.change({ command: { ...change, kind: "set-mqtt-mappings", added } }, context);
   await awaitBrokers(routing, { mqttVersion: table.version }, context);
   return { ...table, isMovingRetained: !(await haveRetainedMoved(routing, context)) };
 }

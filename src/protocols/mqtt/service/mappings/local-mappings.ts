@@ -2,7 +2,6 @@ import { type CallContext, countdown, ownCall } from "../../../../base/call-cont
 import { QuireError } from "../../../../base/errors.js";
 import { metadataBehind, metadataNotRead } from "../../../../base/refusals.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
-import { askController } from "../../../../server/routing/operations/ask-controller.js";
 import { checkReady, createTopic } from "../../../../server/routing/topics.js";
 import { checkMqttEnabled } from "../../model/check-mqtt-enabled.js";
 import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.js";
@@ -100,7 +99,7 @@ export class LocalMappings implements Mappings {
     if (this.#isPrepared()) return;
     const call = this.#call(PREPARE_MS_MAX);
     const added = await newSources(routing, [DEFAULT_MQTT_TOPIC], call);
-    const { defaultPartitions } = await askController(routing, { kind: "change-mqtt", command: { kind: "start-mqtt", added } }, call);
+    const { defaultPartitions } = await routing.mqtt.controllerCalls.change({ command: { kind: "start-mqtt", added } }, call);
     try {
       if (defaultPartitions === 0) await createTopic(routing, { name: DEFAULT_MQTT_TOPIC, partitions: 1 }, call);
     } catch (thrown) {
@@ -115,7 +114,7 @@ export class LocalMappings implements Mappings {
     checkReady(view);
     checkMqttEnabled(view.featureLevel);
     const call = this.#call(CATCH_UP_MS_MAX);
-    const newest = await askController(this.#routing, { kind: "metadata-index" }, call);
+    const newest = await this.#routing.mqtt.controllerCalls.metadataIndex({}, call);
     while (operationsAdmin.appliedMetadataIndex() < newest) {
       if (call.remainingMs() === 0) throw metadataNotRead(view.self);
       await awaitView(this.#routing, APPLIED_CHECK_MS, call.signal, () => true);

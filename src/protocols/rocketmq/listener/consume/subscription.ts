@@ -57,7 +57,7 @@ async function changeFilter(edge: RocketmqEdge, group: QueueGroupInfo, where: st
   const { routing, logger } = edge;
   const { id, topic, name, settings } = group;
   const worker = workerOf(call);
-  const users = await askAll(routing, { kind: "users", group: id, where: whereOf(group) }, { needsAll: true });
+  const users = await askAll(routing, routing.queueCalls.users, { group: id, where: whereOf(group) }, { needsAll: true });
   const pollers = users.flatMap((answer) => answer.pollers).filter((other) => other !== worker);
   const [other] = [...users.flatMap(({ takers }) => takers), ...(await liveAmong(routing, pollers, { needsAll: true }))];
   if (other !== undefined) throw disagreement(edge, group, `consumer ${other}`);

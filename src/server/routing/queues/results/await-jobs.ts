@@ -6,7 +6,7 @@ import type { WaitEnd } from "../../../../core/broker/queues/results/until-ended
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import { awaitView } from "../../await-view.js";
 import type { Routing } from "../../routing.js";
-import { allAnswered, askBroker } from "../peer-requests.js";
+import { allAnswered } from "../peer-requests.js";
 import { type Finding, findJobs, type JobReference, type PlacedJob } from "./find-jobs.js";
 
 /** The longest wait without a new look. Nothing wakes the waiters of a record that a filter skips or a transaction aborts. */
@@ -59,7 +59,7 @@ function waitAtLeaders(
     const call = { ...context, signal, remainingMs: () => Math.min(waitMs + ANSWER_MS, context.remainingMs()) };
     const waits = [...new Set(parts.map(({ leader }) => leader))].map((nodeId) => {
       const jobs = parts.filter(({ leader }) => leader === nodeId).map((part) => [part.partition, part.offsets] as const);
-      return askBroker(routing, nodeId, { kind: "wait", group, jobs, waitMs }, call).catch(asMoved);
+      return routing.queueCalls.wait(nodeId, { group, jobs, waitMs }, call).catch(asMoved);
     });
     const moved = awaitView(routing, waitMs + ANSWER_MS, signal, () => parts.some(({ partition, leader }) => leaderOf(partition) !== leader));
     return Promise.race([...waits, moved.then((): WaitEnd => "moved")]).finally(() => answered.abort());

@@ -15,8 +15,8 @@ test("a broker that stays 1.5 s behind a stream of changes answers a declaration
     return () => watchers.delete(changed);
   };
   const view = { ready: true, self: 2, controller: 1, featureLevel: AMQP_LEVEL, amqp: { version: 0 }, watch };
-  const forwarder = { run: async () => view.amqp.version + 15 };
-  const lease = new MetadataLease({ clock, view, forwarder } as unknown as Routing);
+  const calls = { version: async () => view.amqp.version + 15 };
+  const lease = new MetadataLease({ clock, view, amqp: { calls } } as unknown as Routing);
   let versionSeen: number | undefined;
   void lease.catchUp(ownCall(() => 30_000))?.then(() => {
     versionSeen = view.amqp.version;
@@ -33,12 +33,12 @@ test("a broker that stays 1.5 s behind a stream of changes answers a declaration
 test("a controller that takes 1.5 s for every answer delays a declaration, and does not fail it", async () => {
   const clock = new FakeClock();
   const view = { ready: true, self: 2, controller: 1, featureLevel: AMQP_LEVEL, amqp: { version: 3 }, watch: () => () => {} };
-  const run = ({ remainingMs }: CallContext) =>
+  const version = (_request: unknown, { remainingMs }: CallContext) =>
     new Promise((resolve, reject) => {
       if (remainingMs() < 1_500) clock.after(remainingMs(), () => reject(new QuireError("DEADLINE", "no answer")));
       else clock.after(1_500, () => resolve(3));
     });
-  const lease = new MetadataLease({ clock, view, forwarder: { run } } as unknown as Routing);
+  const lease = new MetadataLease({ clock, view, amqp: { calls: { version } } } as unknown as Routing);
   const caughtUp = lease.catchUp(ownCall(() => 30_000));
   const passTime = async (): Promise<void> => {
     for (let step = 0; step < 120; step++) {

@@ -9,7 +9,6 @@ import type { Source } from "../../../../../src/protocols/mqtt/service/mappings-
 import type { Retained } from "../../../../../src/protocols/mqtt/service/retained/retained.js";
 import { RetainedState } from "../../../../../src/protocols/mqtt/state/retained/retained-state.js";
 import { listOffsets } from "../../../../../src/server/routing/list-offsets.js";
-import { askController } from "../../../../../src/server/routing/operations/ask-controller.js";
 import type { Routing } from "../../../../../src/server/routing/routing.js";
 import type { SimBroker } from "../../../../simulation/run/sim-broker.js";
 import { Scenario } from "../../../../simulation/scenarios/scenario.js";
@@ -104,7 +103,7 @@ export class RetainedCluster {
       defaultPartitions: 0,
       added: await newSources(routing, Object.values(topics), call),
     };
-    await askController(routing, { kind: "change-mqtt", command: { kind: "set-mqtt-mappings", ...change } }, call);
+    await routing.mqtt.controllerCalls.change({ command: { kind: "set-mqtt-mappings", ...change } }, call);
     await routing.mqtt.mappings.catchUp();
   }
 

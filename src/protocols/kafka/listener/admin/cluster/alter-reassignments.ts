@@ -6,7 +6,6 @@ import type { TopicInfo } from "../../../../../core/cluster/view.js";
 import { audited } from "../../../../../server/routing/audited.js";
 import { awaitBrokers } from "../../../../../server/routing/await-brokers.js";
 import { newestTopic } from "../../../../../server/routing/newest-topic.js";
-import { askController } from "../../../../../server/routing/operations/ask-controller.js";
 import type { Routing } from "../../../../../server/routing/routing.js";
 import { updateTopic } from "../../../../../server/routing/topics.js";
 import { ErrorCode } from "../../../protocol/error-codes.js";
@@ -114,7 +113,7 @@ function check({ view }: Routing, item: Reassignment): void {
 async function start({ routing, call }: Context, { topicId }: TopicInfo, items: readonly Reassignment[]): Promise<void> {
   const moves = items.map(({ topic, partition, target }) => ({ topic, topicId, partition, target }));
   const object = { count: moves.length, first: moves.slice(0, AUDITED_MOVES_MAX), pin: true };
-  await audited(call, object, () => askController(routing, { kind: "start-moves", moves, pin: true }, call));
+  await audited(call, object, () => routing.controllerCalls.startMoves({ moves, pin: true }, call));
 }
 
 async function resize({ routing, call, mayResize }: Context, { name, partitions, replicas: before }: TopicInfo, items: readonly Reassignment[]): Promise<void> {
@@ -131,7 +130,7 @@ async function resize({ routing, call, mayResize }: Context, { name, partitions,
 
 async function cancel({ routing, call }: Context, { name: topic, assignments }: TopicInfo, items: readonly Reassignment[]): Promise<void> {
   const ask = (partition: number | undefined) =>
-    audited(call, { cancel: { topic, partition } }, () => askController(routing, { kind: "cancel-moves", topic, partition }, call));
+    audited(call, { cancel: { topic, partition } }, () => routing.controllerCalls.cancelMoves({ topic, partition }, call));
   // Each request makes the controller survey all moves, so a whole topic takes only one.
   if (items.length > 1 && items.length === assignments.filter(({ move }) => move !== undefined).length) await ask(undefined);
   else for (const item of items) await attempt([item], () => ask(item.partition));

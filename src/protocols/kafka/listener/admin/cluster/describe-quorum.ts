@@ -1,7 +1,6 @@
 import { splitAddress } from "../../../../../base/address.js";
 import { DESCRIBE_QUORUM_LEVEL } from "../../../../../base/feature-level.js";
 import type { QuorumMember } from "../../../../../core/cluster/controller/quorum-admin.js";
-import { askController } from "../../../../../server/routing/operations/ask-controller.js";
 import type { DescribeQuorumRequest, DescribeQuorumResponse } from "../../../protocol/generated/describe-quorum.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
 import { need } from "../admin-steps.js";
@@ -25,7 +24,7 @@ export async function describeQuorum({ routing }: KafkaEdge, { topics }: Describ
         `DescribeQuorum needs feature level ${DESCRIBE_QUORUM_LEVEL}, and the cluster has ${view.featureLevel}; run: quire cluster upgrade`,
       );
     }
-    const { leader, term, commitIndex, voters, learners } = await askController(routing, { kind: "describe-quorum" }, call);
+    const { leader, term, commitIndex, voters, learners } = await routing.controllerCalls.describeQuorum({}, call);
     const quorum = { leaderId: leader, leaderEpoch: term, highWatermark: commitIndex, currentVoters: voters.map(stateOf), observers: learners.map(stateOf) };
     return {
       topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0, ...quorum }] }],

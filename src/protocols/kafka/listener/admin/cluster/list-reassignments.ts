@@ -2,7 +2,6 @@ import { maySee } from "../../../../../base/call-context.js";
 import { isInternalTopic } from "../../../../../base/topics/coordinator-topic.js";
 import type { MoveProgress } from "../../../../../core/cluster/move-info.js";
 import type { ClusterView } from "../../../../../core/cluster/view.js";
-import { askController } from "../../../../../server/routing/operations/ask-controller.js";
 import type { Routing } from "../../../../../server/routing/routing.js";
 import type { ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse } from "../../../protocol/generated/list-partition-reassignments.js";
 import type { KafkaCall, KafkaEdge } from "../../server/api.js";
@@ -35,7 +34,7 @@ export async function listReassignments(
 async function allMoves(routing: Routing, call: KafkaCall): Promise<MoveProgress[]> {
   const moves: MoveProgress[] = [];
   for (;;) {
-    const page = await askController(routing, { kind: "list-moves", topic: undefined, partition: undefined, after: moves.at(-1), count: MOVES_PER_PAGE }, call);
+    const page = await routing.controllerCalls.listMoves({ topic: undefined, partition: undefined, after: moves.at(-1), count: MOVES_PER_PAGE }, call);
     moves.push(...page.moves);
     if (!page.hasMore) return moves;
   }

@@ -1,0 +1,43 @@
+/** The requests about MQTT that brokers send the controller. */
+import type { CallContext } from "../../../base/call-context.js";
+import { MQTT_LEVEL } from "../../../base/feature-level.js";
+import { MQTT_PARTITIONS, MQTT_TOPIC } from "../../../base/topics/coordinator-topic.js";
+import { defineInternalTopic, type EnsureTopic } from "../../../server/routing/internal-topics.js";
+import { onCluster } from "../../../server/routing/needs.js";
+import type { Routing } from "../../../server/routing/routing.js";
+import type { MappingTable } from "../model/mapping.js";
+import type { MqttCommand } from "../state/mappings/mqtt-info.js";
+
+export interface MqttControllerCalls {
+  change(request: { readonly command: MqttCommand }, call: CallContext): Promise<MappingTable>;
+  /** Returns a log index that covers all metadata that was committed before the call. */
+  metadataIndex(request: object, call: CallContext): Promise<number>;
+  readonly ensureCoordinators: EnsureTopic;
+}
+
+export function defineMqttControllerCalls(routing: Routing): MqttControllerCalls {
+  const { peers } = routing;
+  const shared = { to: "controller", featureLevel: MQTT_LEVEL } as const;
+  return {
+    change: peers.define({
+      kind: "change-mqtt",
+      ...shared,
+      writes: true,
+      needs: () => [onCluster("alter")],
+      answer: ({ command }) => routing.operationsAdmin.changeMqtt(command),
+    }),
+    metadataIndex: peers.define({
+      kind: "metadata-index",
+      ...shared,
+      writes: false,
+      needs: () => [onCluster("describe")],
+      answer: () => routing.operationsAdmin.newestMetadataIndex(),
+    }),
+    ensureCoordinators: defineInternalTopic(routing, {
+      kind: "create-mqtt-coordinators",
+      featureLevel: MQTT_LEVEL,
+      name: MQTT_TOPIC,
+      partitions: MQTT_PARTITIONS,
+    }),
+  };
+}

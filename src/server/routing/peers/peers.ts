@@ -1,0 +1,142 @@
+import type { Permission } from "../../../base/access/access.js";
+import { assert } from "../../../base/assert.js";
+import type { CallContext } from "../../../base/call-context.js";
+import { QuireError } from "../../../base/errors.js";
+import { metadataNotRead } from "../../../base/refusals.js";
+import type { ClusterView, TopicPartition } from "../../../core/cluster/view.js";
+import type { Forwarder } from "../forwarder.js";
+import { mapSome } from "../map-some.js";
+import { fromOutcome, type Outcome, toOutcome, toRefusal } from "../peer-outcome.js";
+import type { RemoteBroker } from "../remote-broker.js";
+import type { Ask, AskBroker, AskPartitions, BrokerCall, PartitionCall, PeerCall, PeerMessage, PeerRpc } from "./peer-call.js";
+
+export interface PeersOptions {
+  readonly view: Pick<ClusterView, "self" | "ready" | "featureLevel">;
+  readonly forwarder: Pick<Forwarder, "run" | "runEach" | "runAt">;
+}
+
+/** The part of a row that serves other brokers. */
+type Served<Request> = Pick<BrokerCall<Request, unknown>, "needs" | "queueId" | "answer">;
+type Named = Pick<BrokerCall<never, unknown>, "kind" | "rpc" | "featureLevel" | "notEnabled">;
+
+/**
+ * Sends and answers the requests between brokers. Every broker defines every kind when it starts, because any broker may be in charge. Each `define` method
+ * takes the row of a kind, and returns the function that sends it.
+ */
+export class Peers {
+  readonly #options: PeersOptions;
+  readonly #rows = new Map<string, Served<unknown>>();
+
+  constructor(options: PeersOptions) {
+    this.#options = options;
+  }
+
+  define<Request extends object, Answer>(row: PeerCall<Request, Answer>): Ask<Request, Answer> {
+    const { to } = row;
+    const run = async (request: Request, call: CallContext, writes: boolean): Promise<Answer> => {
+      this.#checkEnabled(row);
+      return await this.#options.forwarder.run(call, { to: to === "controller" ? to : to(request), writes, ...attemptsOf(row, request, call) });
+    };
+    return Object.assign((request: Request, call: CallContext) => run(request, call, isWrite(row, request)), {
+      again: (request: Request, call: CallContext) => run(request, call, false),
+      at: this.defineForBrokers(row),
+    });
+  }
+
+  defineForBrokers<Request extends object, Answer>(row: BrokerCall<Request, Answer>): AskBroker<Request, Answer> {
+    this.#serve(row, row);
+    return async (nodeId, request, call) => {
+      this.#checkEnabled(row);
+      return await this.#options.forwarder.runAt(nodeId, call, { writes: isWrite(row, request), ...attemptsOf(row, request, call) });
+    };
+  }
+
+  /** A call has the field `requests`, and its answer has an `Outcome` for each. */
+  defineForPartitions<Request extends TopicPartition, Answer>(row: PartitionCall<Request, Answer>): AskPartitions<Request, Answer> {
+    const { forwarder } = this.#options;
+    const local = async (request: Request, call: CallContext): Promise<Answer> => await row.answer(request, call);
+    const remote = async (broker: RemoteBroker, requests: readonly Request[]): Promise<(Answer | QuireError)[]> =>
+      ((await send(broker, row, { requests })) as readonly Outcome[]).map(fromOutcome) as (Answer | QuireError)[];
+    const writes = (requests: readonly Request[]): boolean => requests.some((request) => isWrite(row, request));
+    this.#serve<{ readonly requests: readonly Request[] }>(row, {
+      needs: ({ requests }) => requests.flatMap((request) => row.needs(request)),
+      answer: ({ requests }, call) =>
+        mapSome(requests, row.answersAtATime ?? requests.length, (request) => local(request, call).then((answer): Outcome => ({ answer }), toOutcome)),
+    });
+    return {
+      one: async (request, call) => {
+        this.#checkEnabled(row);
+        const only = async (broker: RemoteBroker): Promise<Answer> => {
+          const [outcome] = await remote(broker, [request]);
+          if (outcome instanceof QuireError) throw outcome;
+          return outcome as Answer;
+        };
+        return await forwarder.run(call, { to: request, writes: isWrite(row, request), local: () => local(request, call), remote: only });
+      },
+      each: async (items, call) => {
+        if (items.length > 0) this.#checkEnabled(row);
+        const itemsPerCall = row.requestsPerCall(items);
+        return await forwarder.runEach(call, { items, writes: writes(items), itemsPerCall, local: (request) => local(request, call), remote });
+      },
+      at: async (nodeId, requests, call) => {
+        this.#checkEnabled(row);
+        const all = () => Promise.all(requests.map((request) => local(request, call).catch(toRefusal)));
+        return await forwarder.runAt(nodeId, call, { writes: writes(requests), local: all, remote: (broker) => remote(broker, requests) });
+      },
+    };
+  }
+
+  /** Returns the permissions for a request of another broker. @throws QuireError UNSUPPORTED for an unknown kind */
+  needs(rpc: PeerRpc, request: PeerMessage): readonly Permission[] {
+    return this.#rowOf(rpc, request).needs(request);
+  }
+
+  /** See `BrokerCall.queueId`. @throws QuireError UNSUPPORTED for an unknown kind */
+  queueId(rpc: PeerRpc, request: PeerMessage): number | undefined {
+    return this.#rowOf(rpc, request).queueId?.(request);
+  }
+
+  /** Answers a request of another broker. JSON has no `undefined`, so an empty answer is null. @throws QuireError UNSUPPORTED for an unknown kind */
+  async answer(rpc: PeerRpc, request: PeerMessage, call: CallContext): Promise<unknown> {
+    return (await this.#rowOf(rpc, request).answer(request, call)) ?? null;
+  }
+
+  #serve<Request>(row: Named, served: Served<Request>): void {
+    const key = keyOf(rpcOf(row), row);
+    assert(!this.#rows.has(key), `the request ${key} is defined once`);
+    this.#rows.set(key, served as Served<unknown>);
+  }
+
+  #rowOf(rpc: PeerRpc, request: PeerMessage): Served<unknown> {
+    const row = this.#rows.get(keyOf(rpc, request));
+    if (row !== undefined) return row;
+    throw new QuireError("UNSUPPORTED", `broker ${this.#options.view.self} does not know the request ${request.kind}; upgrade it`);
+  }
+
+  #checkEnabled(row: Named): void {
+    const { self, ready, featureLevel } = this.#options.view;
+    const isEnabled = featureLevel >= row.featureLevel;
+    if (!ready && (!isEnabled || rpcOf(row) === "operations")) throw metadataNotRead(self);
+    if (!isEnabled) throw row.notEnabled?.(featureLevel) ?? notEnabled(row, featureLevel);
+  }
+}
+
+const rpcOf = ({ rpc = "operations" }: Named): PeerRpc => rpc;
+
+const keyOf = (rpc: PeerRpc, { kind }: PeerMessage): string => `${rpc}/${kind}`;
+
+const isWrite = <Request>({ writes }: Pick<BrokerCall<Request, unknown>, "writes">, request: Request): boolean =>
+  typeof writes === "boolean" ? writes : writes(request);
+
+const send = (broker: RemoteBroker, row: Named, request: object): Promise<unknown> => broker.ask(rpcOf(row), { kind: row.kind, ...request });
+
+const attemptsOf = <Request extends object, Answer>(row: BrokerCall<Request, Answer>, request: Request, call: CallContext) => ({
+  local: async (): Promise<Answer> => await row.answer(request, call),
+  // The other broker answers with the same row.
+  remote: (broker: RemoteBroker) => send(broker, row, request) as Promise<Answer>,
+});
+
+function notEnabled({ kind, featureLevel }: Named, present: number): QuireError {
+  const message = `the request ${kind} needs feature level ${featureLevel}, and the cluster has level ${present}; upgrade all brokers, then run: quire cluster upgrade`;
+  return new QuireError("FEATURE_LEVEL_UNSUPPORTED", message, { details: { featureLevel } });
+}

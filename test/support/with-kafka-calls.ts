@@ -1,0 +1,9 @@
+import { defineKafkaCalls } from "../../src/protocols/kafka/service/group-requests.js";
+import type { Routing } from "../../src/server/routing/routing.js";
+import { localPeers } from "./local-peers.js";
+
+/** Returns a routing with these parts that answers the requests about Kafka's groups itself. */
+export function withKafkaCalls(parts: object): Routing {
+  const routing = { ...parts, peers: localPeers() } as Routing;
+  return { ...routing, kafkaCalls: defineKafkaCalls(routing) };
+}
