@@ -1,4 +1,5 @@
 /** The parser for the files of `quire apply`. */
+import { stateKinds } from "../../src/installed/state-kinds.js";
 import { parseClusterFile } from "../../src/tools/cluster-file/cluster-file.js";
 import type { Target } from "./target.js";
 
@@ -12,7 +13,7 @@ export const clusterFileTargets: readonly Target[] = [
   {
     name: "a cluster file",
     valid: () => FILES.map((text) => Buffer.from(text)),
-    parse: (bytes) => parseClusterFile({ path: "cluster.yaml", content: bytes.toString() }),
+    parse: (bytes) => parseClusterFile({ path: "cluster.yaml", content: bytes.toString() }, stateKinds),
     refusals: ["INVALID_FIELD"],
     // The YAML library makes several objects for each token, and an error with a stack for each wrong one.
     memoryPerByte: 10_000,

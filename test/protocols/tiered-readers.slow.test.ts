@@ -10,6 +10,7 @@ import { SimpleConsumer } from "rocketmq-client-nodejs";
 import { KIB, MIB } from "../../src/base/limits.js";
 import { systemClock } from "../../src/base/system-ports.js";
 import { type Quire, text } from "../../src/client/index.js";
+import { stateKinds } from "../../src/installed/state-kinds.js";
 import { createBackup } from "../../src/tools/backup/create-backup.js";
 import { Destination } from "../../src/tools/backup/destination.js";
 import { planRestore } from "../../src/tools/backup/restore-plan.js";
@@ -131,14 +132,14 @@ test("a table has them", async () => {
 
 test("a restored backup has them", async () => {
   const destination = new Destination(new MemoryStore());
-  await createBackup(quire, destination, { topics: [topic], full: true, signal });
-  const choices = { topics: [topic], renames: new Map([[topic, "restored"]]), replicasMax: 1, groups: false, access: false };
+  await createBackup(quire, destination, { topics: [topic], full: true, stateKinds, signal });
+  const choices = { topics: [topic], renames: new Map([[topic, "restored"]]), stateKinds, replicasMax: 1, groups: false, access: false };
   await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices), { signal });
   await assertIsCopy("restored");
 });
 
 test("a mirror copies them", async (t) => {
-  const source = quireSource({ source: quire, target: quire });
+  const source = quireSource({ source: quire, target: quire, stateKinds });
   const choice = topicChoice({ topics: [topic], exclude: [], groups: [], prefix: "copy." });
   const mirror = new Mirror({ source, target: quire, choice, followsSettings: true, clock: systemClock, findings: new Findings(() => {}) });
   t.after(() => mirror.stop());

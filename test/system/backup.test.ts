@@ -7,7 +7,7 @@ import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Quire } from "../../src/client/index.js";
 import { FolderStore } from "../../src/core/object-store/folder-store.js";
-import type { Store } from "../../src/core/object-store/store.js";
+import { stateKinds } from "../../src/installed/state-kinds.js";
 import { type BackupOptions, createBackup } from "../../src/tools/backup/create-backup.js";
 import { Destination } from "../../src/tools/backup/destination.js";
 import { filesOf } from "../../src/tools/backup/manifest.js";
@@ -41,20 +41,20 @@ after(() => Promise.all([stubs.close(), commands.close(), ...clusters.map((clust
 class Backups extends Destination {
   readonly #topics: string[];
 
-  constructor(topic: string, store: Store = new MemoryStore()) {
+  constructor(topic: string, store: Destination["store"] = new MemoryStore()) {
     super(store);
     this.#topics = [topic];
   }
 
   make(options: Partial<BackupOptions> = {}, from = source) {
-    return createBackup(from, this, { topics: this.#topics, full: false, signal, ...options });
+    return createBackup(from, this, { topics: this.#topics, full: false, stateKinds, signal, ...options });
   }
 
   /** Restores the topics with a prefix before their names. */
   async restore(prefix: string, given?: RestorePoint, options: Partial<RestoreOptions & RestoreChoices> = {}, into = target) {
     const point = given ?? (await pointAt(this, Number.POSITIVE_INFINITY));
     const renames = new Map(point.topics.map(({ name }) => [name, prefix + name]));
-    const plan = await planRestore(into, this, point, { topics: [], renames, replicasMax: 1, groups: true, access: true, ...options });
+    const plan = await planRestore(into, this, point, { topics: [], renames, stateKinds, replicasMax: 1, groups: true, access: true, ...options });
     await runRestore(into, this, plan, { signal, ...options });
     return plan;
   }

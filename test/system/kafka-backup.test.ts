@@ -1,10 +1,12 @@
 /** The offsets and configurations of Kafka's groups in backups. Each test has topics and a destination of its own. */
+
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import kafkajs from "kafkajs";
 import { limits } from "../../src/base/limits.js";
 import type { Quire } from "../../src/client/index.js";
+import { stateKinds } from "../../src/installed/state-kinds.js";
 import { ConsumerGroupHeartbeatClient } from "../../src/protocols/kafka/tools/wire-client/generated/consumer-group-heartbeat.js";
 import { DescribeConfigsClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-configs.js";
 import { FindCoordinatorClient } from "../../src/protocols/kafka/tools/wire-client/generated/find-coordinator.js";
@@ -61,11 +63,11 @@ async function restoredOffset(groupId: string, name: string): Promise<number | u
 }
 
 const backUp = async (destination: Destination, topic: string) =>
-  (await createBackup(source.quire, destination, { topics: [topic], full: false, signal })).manifest;
+  (await createBackup(source.quire, destination, { topics: [topic], full: false, stateKinds, signal })).manifest;
 
 function plan(destination: Destination, point: RestorePoint, prefix: string, { groups = true, into = target.quire } = {}) {
   const renames = new Map(point.topics.map(({ name }) => [name, prefix + name]));
-  return planRestore(into, destination, point, { topics: [], renames, replicasMax: 1, groups, access: false });
+  return planRestore(into, destination, point, { topics: [], renames, stateKinds, replicasMax: 1, groups, access: false });
 }
 
 async function restore(...args: Parameters<typeof plan>): Promise<void> {
@@ -193,7 +195,7 @@ test("a restore adds the configurations of share groups, and changes neither pre
   await fill("mails", 1);
   await (await source.quire.backupCalls()).configureQueue({ topic: "mails", group: "mailer", settings: { failuresMax: 3 } });
   const destination = new Destination(new MemoryStore());
-  const { id } = (await createBackup(source.quire, destination, { topics: [], full: false, signal })).manifest;
+  const { id } = (await createBackup(source.quire, destination, { topics: [], full: false, stateKinds, signal })).manifest;
   const whole = await destination.manifest(id);
   const manifest = { ...whole, topics: whole.topics.filter(({ name }) => name === "mails") };
   const { shareGroups: _, ...older } = manifest;

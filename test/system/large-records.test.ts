@@ -1,4 +1,5 @@
 /** Large records on real sockets, in every protocol. */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, type TestContext, test } from "node:test";
@@ -7,6 +8,7 @@ import { credentials } from "@grpc/grpc-js";
 import kafkajs from "kafkajs";
 import { limits, MIB } from "../../src/base/limits.js";
 import { bytes, connect, type Quire, type Topic } from "../../src/client/index.js";
+import { stateKinds } from "../../src/installed/state-kinds.js";
 import { createBackup } from "../../src/tools/backup/create-backup.js";
 import { Destination } from "../../src/tools/backup/destination.js";
 import { planRestore } from "../../src/tools/backup/restore-plan.js";
@@ -121,8 +123,8 @@ test("the command line creates a topic for large records, writes and reads one, 
 
   const { signal } = new AbortController();
   const destination = new Destination(new MemoryStore());
-  const { manifest } = await createBackup(cluster.quire, destination, { topics: ["lines"], full: false, signal });
-  const choice = { topics: [], renames: new Map([["lines", "restored"]]), replicasMax: 1, groups: false, access: false };
+  const { manifest } = await createBackup(cluster.quire, destination, { topics: ["lines"], full: false, stateKinds, signal });
+  const choice = { topics: [], renames: new Map([["lines", "restored"]]), stateKinds, replicasMax: 1, groups: false, access: false };
   await runRestore(cluster.quire, destination, await planRestore(cluster.quire, destination, pointOf(manifest), choice), { signal });
 
   assert.ok((await run(["consume", "restored", "--from", "earliest", "--count", "1"])).includes(line));

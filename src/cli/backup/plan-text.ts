@@ -3,14 +3,13 @@
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { printable } from "../../base/text/fit-text.js";
 import { formatBytes } from "../../base/text/format.js";
-import type { AmqpPlan } from "../../protocols/amqp/tools/backup/restore-amqp.js";
 import { kafkaGroupsOf } from "../../tools/backup/kafka-offsets.js";
 import { consumerGroupsOf, type RestorePlan } from "../../tools/backup/restore-plan.js";
 import type { RestorePoint } from "../../tools/backup/restore-point.js";
 import { paragraph, plural, table } from "../output/print.js";
-import { leftOutText, mqttCounts, mqttText, timeText } from "./summary.js";
+import { factsOf, leftOutText, timeText } from "./summary.js";
 
-export const planFacts = ({ point, topics, access, amqp, mqtt, shareGroups = [], warnings = [], leftOut = [] }: RestorePlan) => ({
+export const planFacts = ({ point, topics, access, parts, shareGroups = [], warnings = [], leftOut = [] }: RestorePlan) => ({
   backup: point.backup ?? null,
   laterBackup: point.laterBackup ?? null,
   timeMs: point.timeMs,
@@ -33,31 +32,14 @@ export const planFacts = ({ point, topics, access, amqp, mqtt, shareGroups = [],
   ...(warnings.length > 0 && { warnings }),
   ...((point.leftOut?.length ?? 0) > 0 && { notInBackup: point.leftOut }),
   ...(leftOut.length > 0 && { leftOut }),
-  ...(amqp && { amqp: amqpFacts(amqp) }),
-  ...(mqtt && { mqtt: { ...mqttCounts(mqtt.table?.mappings.length ?? 0, mqtt.retained, mqtt.coordinators.values()), warnings: mqtt.warnings } }),
+  ...factsOf(parts),
 });
 
-const amqpFacts = ({ vhosts, policies, exchanges, queues, bindings, paused }: AmqpPlan) => ({
-  vhosts: vhosts.length,
-  policies: policies.length,
-  exchanges: exchanges.length,
-  queues: queues.length,
-  bindings: bindings.length + sumOf(queues, (queue) => queue.bindings.length),
-  paused: paused.map(({ vhost, name, topic, group }) => ({ vhost, name, topic, group })),
-});
-
-function amqpLines({ vhosts, policies, exchanges, queues, bindings, paused }: ReturnType<typeof amqpFacts>): string[] {
-  const others = [plural(vhosts, "virtual host"), plural(policies, "policy", "policies"), plural(exchanges, "exchange"), plural(queues, "queue")];
-  const held = paused.map(
-    ({ name, topic, group }) =>
-      `AMQP queue ${printable(name)} stays paused, because its dead letters have no destination. When they have one, run: quire queue resume ${group} --topic ${topic}`,
-  );
-  return [`Of AMQP: ${others.join(", ")} and ${plural(bindings, "binding")}.`, ...held];
-}
+const warningText = (warning: string): string => paragraph(`Warning: ${printable(warning)}.`);
 
 /** @param wantedMs the time that the user has asked for */
 export function planText(plan: RestorePlan, wantedMs: number | undefined): string {
-  const { topics, users, rules, quotas, amqp, mqtt, shareGroups } = planFacts(plan);
+  const { topics, users, rules, quotas, shareGroups } = planFacts(plan);
   const rows = topics.map(({ name, from, action, partitions, replicas, bytes, consumerGroups, kafkaGroups, queueGroups, schedules }) => [
     name === from ? name : `${name} (was ${from})`,
     ...[action, partitions, replicas, consumerGroups.length + kafkaGroups.length, queueGroups.length, schedules.length, formatBytes(bytes)],
@@ -70,11 +52,10 @@ export function planText(plan: RestorePlan, wantedMs: number | undefined): strin
     ...(shareGroups === undefined
       ? []
       : [`Of Kafka: the configurations of ${plural(shareGroups.length, "share group")}. A group that already has any keeps its own.`]),
-    ...(amqp === undefined ? [] : amqpLines(amqp)),
-    ...(mqtt === undefined ? [] : [mqttText(mqtt), ...mqtt.warnings.map((warning) => paragraph(`Warning: ${printable(warning)}.`))]),
+    ...plan.parts.flatMap(({ report }) => [...(report?.lines ?? []), ...(report?.warnings ?? []).map(warningText)]),
     ...leftOutText("Not in the backup", plan.point.leftOut),
     ...leftOutText("Not restored", plan.leftOut),
-    ...(plan.warnings ?? []).map((warning) => paragraph(`Warning: ${printable(warning)}.`)),
+    ...(plan.warnings ?? []).map(warningText),
     ...(plan.topics.some(({ milestones }) => milestones.length > 0) ? ["The groups, schedules and users that an earlier run has completed are left out."] : []),
   ].join("\n\n");
 }

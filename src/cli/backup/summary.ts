@@ -1,25 +1,26 @@
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { printable } from "../../base/text/fit-text.js";
-import { type CoordinatorBackup, chunksOf, type Manifest, type MqttTopicBackup, mqttFilesOf } from "../../tools/backup/manifest.js";
-import { plural } from "../output/print.js";
+import { type PartField, type PartReport, partsOf } from "../../tools/backup/backup-part.js";
+import { chunksOf, filesIn, type Manifest } from "../../tools/backup/manifest.js";
+import type { StateKind } from "../../tools/state-kinds/state-kind.js";
 
 /** The facts about a backup that `create` and `list` print. */
-export function summaryOf({ id, timeMs, clusterId, topics, writtenBytes, mqtt }: Manifest) {
+export function summaryOf(manifest: Manifest, kinds: readonly StateKind[]) {
+  const { id, timeMs, clusterId, topics, writtenBytes, mqtt } = manifest;
   const chunks = topics.flatMap(({ partitions }) => partitions.flatMap(chunksOf));
   const records = sumOf(chunks, (chunk) => chunk.records);
-  const bytes = sumOf([...chunks, ...mqttFilesOf(mqtt?.topics, mqtt?.coordinators)], (file) => file.bytes);
-  const counts = mqtt && { mqtt: mqttCounts(mqtt.mappings.length, mqtt.topics, mqtt.coordinators) };
-  return { id, timeMs, clusterId, topics: topics.map(({ name }) => name), records, bytes, writtenBytes, ...counts };
+  const bytes = sumOf([...chunks, ...filesIn(mqtt)], (file) => file.bytes);
+  return { id, timeMs, clusterId, topics: topics.map(({ name }) => name), records, bytes, writtenBytes, ...factsOf(partReports(manifest, kinds)) };
 }
 
-export const mqttCounts = (mappings: number, topics: readonly MqttTopicBackup[], coordinators: Iterable<CoordinatorBackup>) => ({
-  mappings,
-  retained: sumOf(topics, ({ retained }) => sumOf(retained, ({ messages }) => messages)),
-  sessions: sumOf([...coordinators], ({ sessions }) => sessions),
-});
+export const partReports = (manifest: Manifest, kinds: readonly StateKind[]) =>
+  partsOf(kinds).flatMap((part) => {
+    const report = part.summary?.(manifest);
+    return report === undefined ? [] : { field: part.field, report };
+  });
 
-export const mqttText = ({ mappings, retained, sessions }: ReturnType<typeof mqttCounts>): string =>
-  `Of MQTT: ${plural(mappings, "mapping")}, ${plural(retained, "retained message")} and ${plural(sessions, "session")}.`;
+export const factsOf = (parts: readonly { readonly field: PartField; readonly report?: PartReport }[]): Partial<Record<PartField, object>> =>
+  Object.fromEntries(parts.flatMap(({ field, report }) => (report === undefined ? [] : [[field, report.facts]])));
 
 export const timeText = (timeMs: number): string => new Date(timeMs).toISOString();
 

@@ -29,7 +29,8 @@ export const applyCommand = command({
     const { problemLines, readClusterFile } = await import("../../tools/cluster-file/cluster-file.js");
     const { planChanges } = await import("../../tools/cluster-file/plan-changes.js");
     const { checkPlan } = await import("../../tools/cluster-file/apply-plan.js");
-    const file = readClusterFile(args.file);
+    const { stateKinds } = await import("../../installed/state-kinds.js");
+    const file = readClusterFile(args.file, stateKinds);
     await withQuire(args, async (quire) => {
       const plan = await planChanges(quire, file, { prunes: args.prune, environment: process.env });
       if (plan.warning !== undefined && !args.json) printMessage(`quire: ${plan.warning}`);

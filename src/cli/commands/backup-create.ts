@@ -1,6 +1,6 @@
 import { formatBytes, formatDuration } from "../../base/text/format.js";
 import { destinationArgument, openStore, storeOptions } from "../backup/open-store.js";
-import { leftOutText, mqttText, summaryOf } from "../backup/summary.js";
+import { leftOutText, partReports, summaryOf } from "../backup/summary.js";
 import { command } from "../command-line/command.js";
 import { interruption } from "../command-line/signals.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
@@ -27,23 +27,28 @@ export const backupCreateCommand = command({
   async run(args) {
     // Loaded only here, because `--help` does not need gRPC.
     const [{ createBackup }, { Destination }] = await Promise.all([import("../../tools/backup/create-backup.js"), import("../../tools/backup/destination.js")]);
+    const { stateKinds } = await import("../../installed/state-kinds.js");
     const destination = new Destination(await openStore(args));
     const signal = interruption();
     const bar = showProgressBar("Backing up");
     const onProgress = (share: number, bytes: number): void => bar.update(share, () => `${formatBytes(bytes)} written`);
-    const result = await withQuire(args, (quire) => createBackup(quire, destination, { topics: args.topic ?? [], full: args.full, signal, onProgress }), signal)
+    const result = await withQuire(
+      args,
+      (quire) => createBackup(quire, destination, { topics: args.topic ?? [], full: args.full, stateKinds, signal, onProgress }),
+      signal,
+    )
       .catch((thrown: unknown) => {
         if (!signal.aborted) throw thrown;
       })
       .finally(() => bar.stop());
     if (result === undefined) return printMessage("Interrupted. The earlier backups are unchanged, and the same command continues this one.");
     const { manifest, leftOut, pausedMs, warnings } = result;
-    const summary = summaryOf(manifest);
+    const summary = summaryOf(manifest, stateKinds);
     if (args.json) return printJson({ ...summary, pausedMs, warnings, leftOut: manifest.leftOut });
     for (const warning of warnings) printMessage(`Warning: ${warning}.`);
     const content = `${plural(summary.topics.length, "topic")}, ${plural(summary.records, "record")}, ${formatBytes(summary.bytes)}`;
     print(`Backup ${summary.id} is complete: ${content}. Wrote ${formatBytes(summary.writtenBytes)} to ${destination.store.name}.`);
-    if (summary.mqtt !== undefined) print(mqttText(summary.mqtt));
+    for (const line of partReports(manifest, stateKinds).flatMap(({ report }) => report.lines)) print(line);
     for (const text of leftOutText("Not in the backup", leftOut)) print(text);
     if (pausedMs > 0) print(`Transactions waited for at most ${formatDuration(pausedMs)}.`);
   },

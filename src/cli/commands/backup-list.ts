@@ -15,13 +15,14 @@ export const backupListCommand = command({
   examples: [["$0 backup list /mnt/backups/quire", "with their sizes, and what each has added"]],
   async run(args) {
     const { Destination } = await import("../../tools/backup/destination.js");
+    const { stateKinds } = await import("../../installed/state-kinds.js");
     const destination = new Destination(await openStore(args));
     const backups: ReturnType<typeof summaryOf>[] = [];
     const damaged: string[] = [];
     const unreadable: { id: string; why: string }[] = [];
     for (const id of await destination.someIds()) {
       const manifest = await destination.manifestOrDamage(id);
-      if (!(manifest instanceof QuireError)) backups.push(summaryOf(manifest));
+      if (!(manifest instanceof QuireError)) backups.push(summaryOf(manifest, stateKinds));
       else if (manifest.reason === "BACKUP_DAMAGED") damaged.push(id);
       else unreadable.push({ id, why: manifest.message });
     }

@@ -78,11 +78,12 @@ export const mirrorCommand = command({
       const mirror = new Mirror({ source, target, choice, followsSettings: !args["keep-settings"], clock: systemClock, findings });
       await runMirror(mirror, { once, json, intervalMs, signal });
     };
+    const { stateKinds, loadKafkaSource } = await import("../../installed/state-kinds.js");
     const limits = { timeout, signal };
     const fromQuire = (): Promise<void> =>
-      withSide("source", from, limits, (source) => withSide("target", to, limits, (target) => run(quireSource({ source, target }), target)));
+      withSide("source", from, limits, (source) => withSide("target", to, limits, (target) => run(quireSource({ source, target, stateKinds }), target)));
     const fromKafka = async (): Promise<void> => {
-      const { withKafkaSource } = await import("../../protocols/kafka/tools/mirror/with-kafka-source.js");
+      const { withKafkaSource } = await loadKafkaSource();
       const listeners = targetKafka === undefined ? undefined : { ...to.cluster, brokers: splitAddresses(targetKafka) };
       const { "source-sasl": mechanism, "drop-job-options": dropsJobOptions } = args;
       const sides = { source: from.cluster, mechanism, target: listeners, dropsJobOptions, timeoutMs: timeoutMs(timeout), signal };

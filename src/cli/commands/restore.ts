@@ -68,13 +68,14 @@ export const restoreCommand = command({
       import("../../tools/backup/restore-plan.js"),
       import("../backup/plan-text.js"),
       import("../../tools/backup/run-restore.js"),
-      import("../../tools/backup/left-out-of-restore.js"),
+      import("../../tools/state-kinds/left-out.js"),
     ]);
     const destination = new Destination(await openStore({ ...args, destination: args.destination }));
     const point = args.backup === undefined ? await pointAt(destination, timeMs ?? Number.POSITIVE_INFINITY) : pointOf(await destination.manifest(args.backup));
+    const { stateKinds } = await import("../../installed/state-kinds.js");
     await withQuire(args, async (quire: Quire) => {
-      const planned = await planRestore(quire, destination, point, choices);
-      const plan = { ...planned, leftOut: await leftOutOfRestore(quire, planned, choices) };
+      const planned = await planRestore(quire, destination, point, { ...choices, stateKinds });
+      const plan = { ...planned, leftOut: await leftOutOfRestore(quire, planned, { ...choices, stateKinds }) };
       if (!args.json) print(planText(plan, timeMs));
       if (args["dry-run"]) return args.json ? printJson(planFacts(plan)) : print("\nNothing was changed.");
       if (!(await isConfirmed({ question: `\nThis writes to cluster ${quire.clusterId}.`, word: "restore", yes: args.yes }))) return;
@@ -135,7 +136,7 @@ interface ChoiceArgs extends Pick<RestoreChoices, "groups" | "access"> {
 }
 
 /** @throws QuireError INVALID_FIELD */
-function parseChoices({ topic = [], rename = [], replicas, groups, access }: ChoiceArgs): RestoreChoices {
+function parseChoices({ topic = [], rename = [], replicas, groups, access }: ChoiceArgs): Omit<RestoreChoices, "stateKinds"> {
   if (replicas === 0) throw new QuireError("INVALID_FIELD", "--replicas is 0; use 1 or more");
   const renames = new Map<string, string>();
   for (const text of rename) {

@@ -1,5 +1,6 @@
 import { abortable } from "../../base/waiting.js";
 import { connect, type Quire } from "../../client/index.js";
+import { stateKinds } from "../../installed/state-kinds.js";
 import { checkPlan } from "../../tools/cluster-file/apply-plan.js";
 import { type ClusterFile, readClusterFile } from "../../tools/cluster-file/cluster-file.js";
 import { planChanges } from "../../tools/cluster-file/plan-changes.js";
@@ -8,7 +9,7 @@ import { printMessage } from "../output/print.js";
 
 /** Reads a cluster file before any broker starts, and returns the function that applies it. @throws QuireError INVALID_FIELD */
 export function devFile(path: string): (brokers: readonly string[], signal: AbortSignal) => Promise<void> {
-  const file = readClusterFile(path);
+  const file = readClusterFile(path, stateKinds);
   return async (brokers, signal) => {
     const quire = await connect({ brokers, signal });
     try {

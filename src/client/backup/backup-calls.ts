@@ -6,7 +6,6 @@ import { normalFilter } from "../../base/filters/filter.js";
 import { backupLimits, kafkaGroupLimits, limits } from "../../base/limits.js";
 import type { RenameTopic } from "../../base/queues/flow-link.js";
 import type { QueueSettings } from "../../base/queues/queue-settings.js";
-import { MqttBackupCalls } from "../../protocols/mqtt/client/mqtt-backup-calls.js";
 import type {
   BackupPartitionMessage,
   CapturedPartitionMessage,
@@ -76,16 +75,21 @@ export interface ExportedPage {
 
 /** The calls of `quire backup` and `quire restore` that the rest of the client does not offer. backup.proto describes most of them. @internal */
 export class BackupCalls {
-  readonly mqtt: MqttBackupCalls;
   readonly #client: BackupClient;
   readonly #leaders: LeaderCalls;
+  readonly #ofProtocols = new Map<unknown, unknown>();
   /** Falls if the offsets of all groups in this many partitions do not fit into a response. */
   #partitionsAtOnce: number = backupLimits.partitionsAtOnce;
 
   constructor(client: BackupClient) {
     this.#client = client;
     this.#leaders = new LeaderCalls(client);
-    this.mqtt = new MqttBackupCalls(client);
+  }
+
+  /** Returns the backup calls of a protocol. */
+  of<Calls>(callsClass: new (client: BackupClient) => Calls): Calls {
+    if (!this.#ofProtocols.has(callsClass)) this.#ofProtocols.set(callsClass, new callsClass(this.#client));
+    return this.#ofProtocols.get(callsClass) as Calls;
   }
 
   get featureLevel(): number {
@@ -183,22 +187,6 @@ export class BackupCalls {
 
   async restoreJobs({ id: queueId, topic }: Pick<RawQueue, "id" | "topic">, partition: number, jobs: FinishedJobs): Promise<void> {
     await this.#leaders.transfer({ topic, partition }, backupService.RestoreJobs, { queueId, partition, ...jobs });
-  }
-
-  async *exportHalfMessages(partition: BackupPartitionMessage, capture: number): AsyncGenerator<Buffer> {
-    for (let position = 0; ; ) {
-      const { page, nextPosition } = await this.#leaders.transfer(partition, backupService.ExportHalfMessages, { partition, capture, position });
-      yield page;
-      if (nextPosition === 0) return;
-      position = nextPosition;
-    }
-  }
-
-  async restoreHalfMessages(
-    partition: BackupPartitionMessage,
-    page: { readonly page: Buffer; readonly number: number; readonly untilMs: number },
-  ): Promise<void> {
-    await this.#leaders.transfer(partition, backupService.RestoreHalfMessages, { partition, ...page });
   }
 
   indexAttachedJobs(

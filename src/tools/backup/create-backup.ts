@@ -7,22 +7,20 @@ import { MIB } from "../../base/limits.js";
 import { systemClock } from "../../base/system-ports.js";
 import type { BackupCalls, RawSchedule } from "../../client/backup/backup-calls.js";
 import type { Quire } from "../../client/index.js";
-import { type CapturedAmqp, captureAmqp } from "../../protocols/amqp/tools/backup/capture-amqp.js";
-import { captureMqtt } from "../../protocols/mqtt/tools/backup/capture-mqtt.js";
-import { saveHalfMessages } from "../../protocols/rocketmq/tools/save-half-messages.js";
+import { leftOutOfBackup } from "../state-kinds/left-out.js";
+import type { WithStateKinds } from "../state-kinds/state-kind.js";
+import { type BackupPart, type CapturedPart, type PartRun, partsOf } from "./backup-part.js";
 import { type Capture, capture } from "./capture.js";
 import { DetailsCapture } from "./capture-details.js";
 import { type Destination, faultOf } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { cutFlowWarnings, savedTopic } from "./job-features.js";
-import { leftOutOfBackup, usuallyLeftOut } from "./left-out-of-backup.js";
 import {
   type AccessBackup,
   type Chains,
   chainName,
   idOf,
   type Manifest,
-  type MqttBackup,
   type PartitionBackup,
   type ScheduleBackup,
   type TopicBackup,
@@ -34,7 +32,7 @@ import { shareGroupsOf } from "./share-groups-of.js";
 import { UnfinishedJobs } from "./unfinished-jobs.js";
 import { withLock } from "./with-lock.js";
 
-export interface BackupOptions {
+export interface BackupOptions extends WithStateKinds {
   /** Names, in which `*` matches any text. Empty for all topics, with users, rules and quotas. */
   readonly topics: readonly string[];
   /** Whether to read everything again. */
@@ -55,8 +53,7 @@ export interface BackupResult {
 interface Copied {
   readonly topics: TopicBackup[];
   readonly captured: Capture;
-  readonly amqp: CapturedAmqp;
-  readonly mqtt: MqttBackup | undefined;
+  readonly parts: readonly CapturedPart[];
 }
 
 /** These two bound the memory: each partition has one chunk in it, for a moment twice. */
@@ -69,46 +66,39 @@ const NOTE_MS = 10_000;
 
 /** @throws QuireError BACKUP_IN_PROGRESS, CLUSTER_MISMATCH, and the errors of the cluster and the store; the reason of the signal */
 export async function createBackup(quire: Quire, destination: Destination, options: BackupOptions): Promise<BackupResult> {
-  const patterns = namePatterns(options.topics);
-  patterns.checkAllMatch(
+  namePatterns(options.topics).checkAllMatch(
     (await quire.topics()).map(({ name }) => name),
     "the cluster",
   );
   return await withLock(destination.store, "quire backup create", async (checkLock) => {
     await destination.claim(quire.clusterId);
     const newest = (await destination.ids()).at(-1);
-    const run = new BackupRun(await quire.backupCalls(), destination, options);
+    const run = new BackupRun(quire, await quire.backupCalls(), destination, options);
     await run.begin(newest);
     const access = options.topics.length === 0 ? await readAccess(quire) : undefined;
     const configured = await run.calls.shareConfigs();
-    const { topics, captured, amqp, mqtt } = await run.copyAll(patterns.matches, quire);
+    const { topics, captured, parts } = await run.copyAll();
     const shareGroups = options.topics.length === 0 ? configured : shareGroupsOf(configured, topics);
     // The id decides which backup is the newest, even if the clock was set back.
     const id = idOf(Math.max(captured.timeMs, newest === undefined ? 0 : timeOf(newest) + 1));
-    const content = {
-      id,
-      clusterId: quire.clusterId,
-      timeMs: captured.timeMs,
-      writtenBytes: run.writtenBytes,
-      topics,
-      access,
-      amqp: amqp.objects,
-      mqtt,
-      ...(shareGroups.length > 0 && { shareGroups }),
-    };
-    const [special, usual] = await Promise.all([leftOutOfBackup(quire, content, { patterns: options.topics, configured }), usuallyLeftOut(quire, content)]);
+    const own: Manifest = { id, clusterId: quire.clusterId, timeMs: captured.timeMs, writtenBytes: run.writtenBytes, topics, access };
+    const content = { ...parts.reduce((manifest, part) => part.addTo(manifest), own), ...(shareGroups.length > 0 && { shareGroups }) };
+    const { special, usual } = await leftOutOfBackup(quire, content, options);
     const leftOut = [...special, ...usual];
     const manifest = { ...content, ...(leftOut.length > 0 && { leftOut }) };
     const cutFlows = options.topics.length === 0 ? [] : cutFlowWarnings(topics.map(savedTopic));
     checkLock();
-    await destination.commit(manifest);
+    await destination.commit(manifest, { needsLevel10: parts.some(({ needsLevel10 }) => needsLevel10) });
     for (const warning of await destination.forgetUnfinished()) run.warnings.add(warning);
-    const warnings = [...run.warnings, ...captured.warnings, ...amqp.warnings, ...cutFlows];
+    const warnings = [...run.warnings, ...captured.warnings, ...parts.flatMap((part) => part.warnings ?? []), ...cutFlows];
     return { manifest, leftOut: newest === undefined || options.full ? leftOut : special, pausedMs: captured.pausedMs, warnings };
   });
 }
 
-class BackupRun implements CopyRun {
+class BackupRun implements PartRun {
+  readonly quire: Quire;
+  readonly isWhole: boolean;
+  readonly isWanted: (topic: string) => boolean;
   readonly calls: BackupCalls;
   readonly store: CopyRun["store"];
   readonly chunkBytes: number;
@@ -122,7 +112,10 @@ class BackupRun implements CopyRun {
   readonly #options: BackupOptions;
   #offsets = { done: 0, total: 0 };
 
-  constructor(calls: BackupCalls, destination: Destination, options: BackupOptions) {
+  constructor(quire: Quire, calls: BackupCalls, destination: Destination, options: BackupOptions) {
+    this.quire = quire;
+    this.isWhole = options.topics.length === 0;
+    this.isWanted = namePatterns(options.topics).matches;
     this.calls = calls;
     this.store = destination.store;
     this.chunkBytes = options.chunkBytes ?? CHUNK_BYTES;
@@ -152,7 +145,7 @@ class BackupRun implements CopyRun {
   }
 
   /** Notes the progress in the destination meanwhile. A note that cannot be written only means that more is copied again. */
-  async copyAll(isWanted: (topic: string) => boolean, quire: Quire): Promise<Copied> {
+  async copyAll(): Promise<Copied> {
     let noting = Promise.resolve();
     let notedBytes = 0;
     const note = (): void => {
@@ -163,7 +156,7 @@ class BackupRun implements CopyRun {
     const timer = systemClock.every(NOTE_MS, note);
     try {
       for (let attempt = 1; ; attempt++) {
-        const copied = await this.#attempt(isWanted, quire, attempt === CAPTURES_MAX);
+        const copied = await this.#attempt(attempt === CAPTURES_MAX);
         if (copied !== undefined) return copied;
       }
     } catch (thrown) {
@@ -176,19 +169,25 @@ class BackupRun implements CopyRun {
   }
 
   /** Returns undefined if the cluster has deleted something that belongs to the capture. The next attempt copies only what is new, so it is much shorter. */
-  async #attempt(isWanted: (topic: string) => boolean, quire: Quire, isLast: boolean): Promise<Copied | undefined> {
+  async #attempt(isLast: boolean): Promise<Copied | undefined> {
     try {
-      const mqtt = await captureMqtt(quire, this, isWanted);
-      const captured = await capture(this.calls, isWanted, new DetailsCapture(this));
-      // A change of the mappings moves retained messages, perhaps into a partition that was already read.
-      if (mqtt !== undefined && mqtt.version !== (await quire.mqtt().mappings()).version) {
-        if (isLast) throw new QuireError("NOT_READY", `the MQTT mappings were changed during the last of ${CAPTURES_MAX} captures; try again`);
+      // In the order of the kinds, which is that of their fields in the manifest.
+      const parts: (CapturedPart | undefined)[] = [];
+      const captureParts = async (phase: BackupPart["phase"], topics: Capture["topics"]): Promise<void> => {
+        for (const [at, part] of partsOf(this.#options.stateKinds).entries()) if (part.phase === phase) parts[at] = await part.capture(this, topics);
+      };
+      await captureParts("before-offsets", []);
+      const captured = await capture(this.calls, this.isWanted, new DetailsCapture(this));
+      for (const part of parts) {
+        const changed = await part?.changedSince?.();
+        if (changed === undefined) continue;
+        if (isLast) throw new QuireError("NOT_READY", `${changed} were changed during the last of ${CAPTURES_MAX} captures; try again`);
         return undefined;
       }
-      const amqp = await captureAmqp(quire, captured.topics, this.#options.topics.length === 0);
-      const { topics, outdated } = await this.#copy(captured, amqp);
+      await captureParts("after-offsets", captured.topics);
+      const { topics, outdated } = await this.#copy(captured);
       const [first] = outdated;
-      if (first === undefined) return { topics, captured, amqp, mqtt };
+      if (first === undefined) return { topics, captured, parts: parts.filter((part) => part !== undefined) };
       if (!isLast) return undefined;
       const lostJobs = `jobs of ${first.name} were finished and deleted after each of ${CAPTURES_MAX} captures; try again, or pause its queue groups meanwhile`;
       const compacted = `compaction of ${first.name} has overtaken ${CAPTURES_MAX} captures; raise compactionLagMs of the topic`;
@@ -199,8 +198,7 @@ class BackupRun implements CopyRun {
     }
   }
 
-  async #copy({ topics, beganMs }: Capture, amqp: CapturedAmqp): Promise<{ topics: TopicBackup[]; outdated: PartitionCopy[] }> {
-    const halfFiles = await saveHalfMessages(this, topics);
+  async #copy({ topics, beganMs }: Capture): Promise<{ topics: TopicBackup[]; outdated: PartitionCopy[] }> {
     const schedules = await this.calls.schedules();
     const kafkaConfigs = await readKafkaConfigs(this.calls, topics);
     const total = sumOf(topics, ({ partitions }) => sumOf(partitions, ({ startOffset, endOffset }) => endOffset - startOffset));
@@ -216,12 +214,10 @@ class BackupRun implements CopyRun {
         ...{ name, topicId, replicas, writeQuorum, readQuorum, settings, createdMs, queues },
         partitions: (copies[at] ?? []).map((copy, n) => {
           const { kafkaGroups = [], details = [] } = partitions[n] ?? {};
-          const halfMessages = halfFiles.get(chainName(topicId, n));
-          return { ...(copied.get(copy) as PartitionBackup), kafkaGroups, ...(details.length > 0 && { details }), ...(halfMessages && { halfMessages }) };
+          return { ...(copied.get(copy) as PartitionBackup), kafkaGroups, ...(details.length > 0 && { details }) };
         }),
         schedules: schedules.filter(({ topic }) => topic === name).map(scheduleBackup),
         ...(kafkaConfigs.has(name) && { kafkaConfigs: kafkaConfigs.get(name) }),
-        ...(amqp.queues.has(name) && { amqpQueues: amqp.queues.get(name) }),
       })),
       outdated: copies.flat().filter(({ outdatedBy, lacksJobs }) => lacksJobs || outdatedBy !== undefined),
     };

@@ -2,7 +2,6 @@ import { QuireError } from "../../base/errors.js";
 import { isStoreFailure } from "../../base/store-failures.js";
 import { decodeChunk, type StoredBatch } from "../../client/backup/chunk-codec.js";
 import type { Store } from "../../core/object-store/store.js";
-import { belongsToClient } from "../../protocols/amqp/model/queue-rules.js";
 import { decodeDocument, encodeDocument, sha256 } from "./document.js";
 import { hasJobFeatures, savedTopic } from "./job-features.js";
 import { type Chain, type Chains, type Chunk, detailsFilesOf, halfFilesOf, type Manifest, type SavedFile, timeOf } from "./manifest.js";
@@ -12,13 +11,8 @@ const OWNER = "cluster.jsonl";
 const UNFINISHED = "backups/unfinished.jsonl";
 const manifestKey = (id: string): string => `backups/${id}.jsonl`;
 const anyHidden = (chunks: readonly Chunk[]): boolean => chunks.some(({ hasHidden }) => hasHidden);
-const needsLevel10 = ({ amqp, topics }: Manifest): boolean =>
-  amqp?.defaultQueueTypes !== undefined ||
-  savedRoutes(topics, { ...amqp, queues: topics.flatMap(({ amqpQueues = [] }) => amqpQueues) }).length > 0 ||
-  topics.flatMap(detailsFilesOf).some(({ hasPostponements }) => hasPostponements) ||
-  topics
-    .flatMap(({ amqpQueues = [] }) => amqpQueues)
-    .some(({ name, autoDelete = false, ttls = [] }) => ttls.length > 1 || belongsToClient({ name, autoDelete, exclusive: false }));
+const hasStateOfLevel10 = ({ topics }: Manifest): boolean =>
+  savedRoutes(topics).length > 0 || topics.flatMap(detailsFilesOf).some(({ hasPostponements }) => hasPostponements);
 
 /** The backups of one cluster in a store. */
 export class Destination {
@@ -61,8 +55,8 @@ export class Destination {
     return this.manifest(id).catch(faultOf);
   }
 
-  /** Completes a backup. All its chunks must be written. */
-  async commit(manifest: Manifest): Promise<void> {
+  /** Completes a backup. All its chunks must be written. @param ofParts what the parts of protocols need */
+  async commit(manifest: Manifest, ofParts: { readonly needsLevel10: boolean }): Promise<void> {
     const hasHidden = manifest.topics.some(({ partitions }) => partitions.some(({ chain, tail }) => anyHidden(chain.chunks) || anyHidden(tail)));
     await this.store.put(
       manifestKey(manifest.id),
@@ -72,7 +66,7 @@ export class Destination {
         hasMqtt: manifest.mqtt !== undefined,
         hasJobFeatures:
           manifest.topics.map(savedTopic).some(hasJobFeatures) || manifest.topics.flatMap(halfFilesOf).length > 0 || manifest.shareGroups !== undefined,
-        needsLevel10: needsLevel10(manifest),
+        needsLevel10: ofParts.needsLevel10 || hasStateOfLevel10(manifest),
       }),
     );
   }

@@ -1,13 +1,9 @@
 /** The content of a manifest, in format 1. docs/backup.md describes it for users. */
 
 import type { AccessRule, Quota } from "../../base/access/access.js";
-import type { WithAuthorship } from "../../base/access/authors.js";
 import type { Range } from "../../base/records/copied-batch.js";
 import type { FinishedJobs, RawQueue, RawSchedule, ShareGroupConfigs } from "../../client/backup/backup-calls.js";
 import type { TopicDescription } from "../../client/index.js";
-import type { Packed } from "../../protocols/amqp/model/packed.js";
-import type { AmqpQueueSpec, BindingSpec, ExchangeSpec, FormerTtl, PolicySpec, QueueType } from "../../protocols/amqp/model/topology.js";
-import type { MappingTable } from "../../protocols/mqtt/model/mapping.js";
 
 export interface SavedFile {
   readonly sha256: string;
@@ -92,28 +88,10 @@ export interface ScheduleBackup extends Omit<RawSchedule, "topic" | "key" | "val
   readonly headers: readonly { readonly key: string; readonly value: string }[];
 }
 
-export interface AmqpQueueBackup extends Packed<Omit<AmqpQueueSpec, "exclusive" | "autoDelete">>, WithAuthorship {
-  readonly autoDelete?: true;
-  /** The name of the policy that applied to it. */
-  readonly policy?: string | undefined;
-  /** The name of its queue group. A stream has none. */
-  readonly group?: string | undefined;
+/** The fields of an AMQP queue that also a build without AMQP needs. */
+interface ServedQueueBackup {
+  readonly name: string;
   readonly ownsTopic: boolean;
-  /** The TTLs with which its messages have arrived. The last one is that at the time of the backup. Absent below feature level 10. */
-  readonly ttls?: readonly FormerTtl[];
-  /** The bindings that lead to the queue. */
-  readonly bindings: readonly (Packed<BindingSpec> & WithAuthorship)[];
-}
-
-/** The AMQP objects that belong to no topic. */
-export interface AmqpBackup {
-  readonly vhosts: readonly string[];
-  /** By virtual host. Absent means none. */
-  readonly defaultQueueTypes?: readonly (readonly [string, QueueType])[];
-  readonly policies: readonly (PolicySpec & WithAuthorship)[];
-  readonly exchanges: readonly (Packed<ExchangeSpec> & WithAuthorship)[];
-  /** The bindings that lead to an exchange. */
-  readonly bindings: readonly (Packed<BindingSpec> & WithAuthorship)[];
 }
 
 export interface TopicBackup extends Pick<TopicDescription, "name" | "topicId" | "replicas" | "writeQuorum" | "readQuorum" | "settings" | "createdMs"> {
@@ -123,44 +101,13 @@ export interface TopicBackup extends Pick<TopicDescription, "name" | "topicId" |
   /** The texts that Kafka clients have set, and read back. */
   readonly kafkaConfigs?: Readonly<Record<string, string>> | undefined;
   /** The stored AMQP queues whose messages are in the topic. From format 3 on. */
-  readonly amqpQueues?: readonly AmqpQueueBackup[] | undefined;
+  readonly amqpQueues?: readonly ServedQueueBackup[] | undefined;
 }
 
 export interface AccessBackup {
   readonly users: readonly { readonly name: string; readonly roles: readonly string[]; readonly hasPassword: boolean; readonly tokens: number }[];
   readonly rules: readonly AccessRule[];
   readonly quotas: readonly Quota[];
-}
-
-export interface RetainedBackup {
-  /** The files reflect all records before this offset, and perhaps later ones. */
-  readonly offset: number;
-  readonly messages: number;
-  readonly files: readonly SavedFile[];
-}
-
-export interface MqttTopicBackup {
-  readonly topicId: string;
-  /** For each partition, the offset from which its records are MQTT messages. 0 for further partitions. */
-  readonly firstOffsets: readonly number[];
-  /** For each partition. */
-  readonly retained: readonly RetainedBackup[];
-}
-
-export interface CoordinatorBackup {
-  readonly sessions: number;
-  /** The topics to which the sessions refer. */
-  readonly topicIds: readonly string[];
-  /** One for each page. */
-  readonly files: readonly SavedFile[];
-}
-
-/** The mappings are complete, also in a backup of chosen topics. */
-export interface MqttBackup extends MappingTable {
-  readonly topics: readonly MqttTopicBackup[];
-  readonly coordinators: readonly CoordinatorBackup[];
-  /** Whether the saved scans for retained messages fit the saved mappings. From feature level 10 on. */
-  readonly hasCurrentScans?: true;
 }
 
 export interface Manifest {
@@ -173,10 +120,10 @@ export interface Manifest {
   readonly topics: readonly TopicBackup[];
   /** Absent in a backup of chosen topics. */
   readonly access?: AccessBackup | undefined;
-  /** From format 3 on. */
-  readonly amqp?: AmqpBackup | undefined;
-  /** From format 4 on. */
-  readonly mqtt?: MqttBackup | undefined;
+  /** From format 3 on. The protocol's `BackupPart` has the type. */
+  readonly amqp?: object | undefined;
+  /** From format 4 on. The protocol's `BackupPart` has the type, and lists its files in fields with the name `files`. */
+  readonly mqtt?: object | undefined;
   /** From format 5 on. Absent if no share group has configurations. */
   readonly shareGroups?: readonly ShareGroupConfigs[];
   /** Names the state that the cluster had, and this backup lacks. Absent in older backups. */
@@ -204,8 +151,11 @@ export const halfKey = ({ bytes, sha256 }: SavedFile): string => chunkKey("half"
 export const halfFilesOf = ({ partitions }: { readonly partitions: readonly Pick<PartitionBackup, "halfMessages">[] }): SavedFile[] =>
   partitions.flatMap(({ halfMessages = [] }) => halfMessages);
 
-export const mqttFilesOf = (topics: readonly MqttTopicBackup[] = [], coordinators: Iterable<CoordinatorBackup> = []): SavedFile[] =>
-  [...topics.flatMap(({ retained }) => retained), ...coordinators].flatMap(({ files }) => files);
+/** Returns the files of a part without knowing its type. Otherwise `prune` would delete the files of a protocol that its build lacks. */
+export const filesIn = (part: unknown): SavedFile[] =>
+  typeof part === "object" && part !== null
+    ? Object.entries(part).flatMap(([name, value]) => (name === "files" ? (value as SavedFile[]) : filesIn(value)))
+    : [];
 
 /** Returns all chunks of a backup, by their keys. */
 export const filesOf = ({ topics, mqtt }: Manifest): Map<string, SavedFile> =>
@@ -215,7 +165,7 @@ export const filesOf = ({ topics, mqtt }: Manifest): Map<string, SavedFile> =>
     ),
     ...topics.flatMap(detailsFilesOf).map((file) => [detailsKey(file), file] as const),
     ...topics.flatMap(halfFilesOf).map((file) => [halfKey(file), file] as const),
-    ...mqttFilesOf(mqtt?.topics, mqtt?.coordinators).map((file) => [mqttKey(file), file] as const),
+    ...filesIn(mqtt).map((file) => [mqttKey(file), file] as const),
   ]);
 
 /** Ids sort by time: `20260131-080000-123`, in UTC. */

@@ -5,7 +5,7 @@ import type { FinishedJobs } from "../../client/backup/backup-calls.js";
 import type { Quire, TopicDescription } from "../../client/index.js";
 import type { PartitionPoint, RestorePoint, TopicPoint } from "./restore-point.js";
 
-export interface AttachedPartitionPlan {
+interface AttachedPartitionPlan {
   /** The offset after the attached records. */
   readonly endOffset: number;
   /** The first attached record that may be an unfinished job or a dead letter, or commit a saved half message. */

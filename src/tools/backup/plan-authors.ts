@@ -2,9 +2,9 @@
 import { allows, principalsOf } from "../../base/access/access.js";
 import type { Authorship, WithAuthorship } from "../../base/access/authors.js";
 import { AUTHORS_LEVEL } from "../../base/feature-level.js";
-import { authoredRoutes, liftedSuspensions, type NamedRoute, namedRoutes } from "../../client/backup/authored-routes.js";
 import type { Quire } from "../../client/index.js";
-import type { AmqpBackup, AmqpQueueBackup, TopicBackup } from "./manifest.js";
+import { deadLetterRoutes, liftedSuspensions, type NamedRoute, namedRoutes, scheduleRoutes } from "../state-kinds/authored-routes.js";
+import type { TopicBackup } from "./manifest.js";
 
 export interface AuthorsPlan {
   /** The objects of the backup, by identity. */
@@ -13,17 +13,11 @@ export interface AuthorsPlan {
   readonly warnings: readonly string[];
 }
 
-type AmqpRoutes = Partial<AmqpBackup> & { readonly queues: readonly AmqpQueueBackup[] };
-
-export const savedRoutes = (topics: readonly Pick<TopicBackup, "name" | "queues" | "schedules">[], amqp: AmqpRoutes = { queues: [] }): NamedRoute[] =>
-  authoredRoutes({
-    policy: amqp.policies ?? [],
-    exchange: amqp.exchanges ?? [],
-    queue: amqp.queues,
-    binding: [...(amqp.bindings ?? []), ...amqp.queues.flatMap(({ bindings }) => bindings)],
-    group: topics.flatMap(({ name: topic, queues }) => queues.map((queue) => ({ ...queue, topic }))),
-    schedule: topics.flatMap(({ name: topic, schedules }) => schedules.map((schedule) => ({ ...schedule, topic }))),
-  });
+export const savedRoutes = (topics: readonly Pick<TopicBackup, "name" | "queues" | "schedules">[]): NamedRoute[] =>
+  topics.flatMap(({ name: topic, queues, schedules }) => [
+    ...deadLetterRoutes(queues.map((queue) => ({ ...queue, topic }))),
+    ...scheduleRoutes(schedules.map((schedule) => ({ ...schedule, topic }))),
+  ]);
 
 /** Returns the field for the request that restores a route. */
 export const keptAuthors = (plan: AuthorsPlan | undefined, { authorship }: { readonly authorship?: Authorship | undefined }): WithAuthorship =>

@@ -2,50 +2,36 @@
 
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
-import {
-  AMQP_DURABILITY_LEVEL,
-  AMQP_LEVEL,
-  AMQP_RULES_LEVEL,
-  FILTERS_LEVEL,
-  JOB_FEATURES_LEVEL,
-  KAFKA_LEVEL,
-  MQTT_LEVEL,
-  ROCKETMQ_LEVEL,
-  SHARE_GROUPS_LEVEL,
-  WHOLE_COPIES_LEVEL,
-} from "../../base/feature-level.js";
+import { FILTERS_LEVEL, JOB_FEATURES_LEVEL, KAFKA_LEVEL, SHARE_GROUPS_LEVEL, WHOLE_COPIES_LEVEL } from "../../base/feature-level.js";
 import { checkTopicName } from "../../base/names.js";
 import { settingsForCopy } from "../../base/queues/copy-settings.js";
 import { RESTORE_ORIGIN_PREFIX } from "../../base/records/copied-batch.js";
 import { jobFeaturesNotEnabled } from "../../base/refusals.js";
 import { isTieringRefused, withActiveTiering, withoutTiering } from "../../base/topics/tiering.js";
 import type { CreateTopicOptions, Quire, TopicDescription } from "../../client/index.js";
-import { keyOfName } from "../../protocols/amqp/model/descriptions.js";
-import { belongsToClient } from "../../protocols/amqp/model/queue-rules.js";
-import { type AmqpPlan, type PlannedQueue, planAmqp } from "../../protocols/amqp/tools/backup/restore-amqp.js";
-import { hasMqtt, type MqttPlan, planMqtt } from "../../protocols/mqtt/tools/backup/plan-mqtt.js";
+import type { WithStateKinds } from "../state-kinds/state-kind.js";
+import { missingParts, type PartField, type PlannedPart, partsOf } from "./backup-part.js";
 import type { Destination } from "./destination.js";
 import { sha256 } from "./document.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { cutFlowWarnings, hasFeaturesInGroups, hasFeaturesInRecords } from "./job-features.js";
 import { kafkaGroupsOf, kafkaGroupText } from "./kafka-offsets.js";
-import { type AccessBackup, chainName, chunkKey, detailsFilesOf, detailsKey, halfFilesOf, halfKey, mqttFilesOf, mqttKey, type SavedFile } from "./manifest.js";
+import { type AccessBackup, chainName, chunkKey, detailsFilesOf, detailsKey, type SavedFile } from "./manifest.js";
 import { Milestone } from "./milestones.js";
 import { namePatterns } from "./name-patterns.js";
 import { type AttachedPlan, planAttached, refuseAttached, unattachedWarnings } from "./plan-attached.js";
 import { type AuthorsPlan, planAuthors, savedRoutes } from "./plan-authors.js";
 import type { PartitionPoint, PointChunk, RestorePoint, TopicPoint } from "./restore-point.js";
-import { restoredTtls } from "./restored-ttls.js";
 import { shareGroupsOf } from "./share-groups-of.js";
 import { levelWarnings, topicAtLevel } from "./topic-at-level.js";
 
-export interface RestoreChoices {
+export interface RestoreChoices extends WithStateKinds {
   /** Names in the backup, in which `*` matches any text. Empty for all topics. */
   readonly topics: readonly string[];
   /** New names, by the names in the backup. */
   readonly renames: ReadonlyMap<string, string>;
   readonly replicasMax: number | undefined;
-  /** Whether to restore consumer groups, including Kafka's, queue groups, schedules, the AMQP objects and the state of MQTT. */
+  /** Whether to restore consumer groups, including Kafka's, queue groups, schedules, and the parts of protocols. */
   readonly groups: boolean;
   /** Whether to restore users, rules and quotas, which a restore of chosen topics never does. */
   readonly access: boolean;
@@ -72,8 +58,7 @@ export interface RestorePlan extends Pick<RestorePoint, "shareGroups"> {
   /** Whether groups and schedules were chosen. */
   readonly groups: boolean;
   readonly access: AccessBackup | undefined;
-  readonly amqp?: AmqpPlan;
-  readonly mqtt?: MqttPlan;
+  readonly parts: readonly (PlannedPart & { readonly field: PartField })[];
   readonly authors?: AuthorsPlan;
   readonly warnings?: readonly string[];
   /** The result of `leftOutOfRestore`, for the output. */
@@ -102,11 +87,12 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   const checkFile = await fileCheck(destination);
   checkChunks(checkFile, sources);
   const existing = new Map((await quire.topics()).map((topic) => [topic.name, topic]));
+  const lacksAmqp = missingParts(point, choices.stateKinds).some(({ field }) => field === "amqp");
   const topics: PlannedTopic[] = [];
   await forEachLimited(sources.entries(), CALLS_AT_ONCE, async ([at, chosen]) => {
     const name = choices.renames.get(chosen.name) ?? chosen.name;
     const origin = RESTORE_ORIGIN_PREFIX + sha256(Buffer.from(`${chosen.topicId} ${point.backup} ${point.laterBackup} ${point.timeMs}`)).slice(0, 32);
-    const isOrdinary = !choices.groups || name !== chosen.name;
+    const isOrdinary = !choices.groups || name !== chosen.name || lacksAmqp;
     const amqpQueue = isOrdinary ? chosen.amqpQueues?.find(({ ownsTopic }) => ownsTopic) : undefined;
     const wanted = topicOptions({ ...chosen, settings: withActiveTiering(settingsForCopy({ ...chosen, amqpQueue })) }, choices.replicasMax);
     const found = existing.get(name);
@@ -130,9 +116,6 @@ export async function planRestore(quire: Quire, destination: Destination, point:
   await checkFilters(quire, topics);
   await checkJobFeatures(quire, topics);
   for (const file of topics.flatMap(({ source }) => detailsFilesOf(source))) checkFile(detailsKey(file), file);
-  const halfFiles = topics.flatMap(({ source }) => halfFilesOf(source));
-  if (halfFiles.length > 0) await checkLevel(quire, ROCKETMQ_LEVEL, "the backup has half messages, which need");
-  for (const file of halfFiles) checkFile(halfKey(file), file);
   const copied = topics.flatMap(({ name, source, action, attached }) => (attached || action === "continue" || name !== source.name ? [] : source));
   const ofStore = [...topics.flatMap(({ action, attached }) => (action === "fill" && attached?.warnings) || []), ...(await unattachedWarnings(quire, copied))];
   const warnings = [
@@ -142,21 +125,20 @@ export async function planRestore(quire: Quire, destination: Destination, point:
     ...levelWarnings(choices.groups ? saved : saved.map(withoutGroups), featureLevel),
   ];
   const needsAccess = choices.access && choices.topics.length === 0 && !topics.some(({ milestones }) => milestones.includes(Milestone.access));
-  const amqp = await amqpToRestore(quire, destination, point, topics, choices);
-  const mqtt = choices.groups ? await mqttToRestore(quire, point, topics) : undefined;
-  for (const file of mqttFilesOf(mqtt?.retained, mqtt?.coordinators.values())) checkFile(mqttKey(file), file);
+  const target = { quire, destination, point, choices, topics, checkFile, checkLevel: (level: number, subject: string) => checkLevel(quire, level, subject) };
+  const parts = [];
+  for (const part of partsOf(choices.stateKinds)) parts.push({ field: part.field, ...(await part.plan(target)) });
   const shareGroups = choices.groups ? await shareGroupsToRestore(quire, point, topics, choices) : [];
   const access = needsAccess ? point.access : undefined;
   const restored = topics.map(({ name, source }) => ({ ...source, name }));
-  const authors = await planAuthors(quire, savedRoutes(restored, amqp), access !== undefined);
+  const authors = await planAuthors(quire, [...savedRoutes(restored), ...parts.flatMap(({ routes = [] }) => routes)], access !== undefined);
   return {
     point,
     topics,
     shareGroups,
     groups: choices.groups,
     access,
-    ...(amqp && { amqp }),
-    ...(mqtt && { mqtt }),
+    parts,
     ...(authors && { authors }),
     warnings: [...warnings, ...(authors?.warnings ?? [])],
   };
@@ -168,40 +150,6 @@ async function shareGroupsToRestore(quire: Quire, { shareGroups = [] }: RestoreP
   const wanted = isWhole ? shareGroups : shareGroupsOf(shareGroups, sources);
   if (wanted.length > 0) await checkLevel(quire, SHARE_GROUPS_LEVEL, "the backup has configurations of share groups, which need");
   return wanted;
-}
-
-async function mqttToRestore(quire: Quire, { mqtt }: RestorePoint, topics: readonly PlannedTopic[]): Promise<MqttPlan | undefined> {
-  if (mqtt === undefined || !hasMqtt(mqtt, topics)) return undefined;
-  await checkLevel(quire, MQTT_LEVEL, "the backup has the state of MQTT, which needs");
-  return await planMqtt(quire, mqtt, topics);
-}
-
-/** A renamed topic becomes an ordinary one, because the queue may still be in use with the original. */
-async function amqpToRestore(
-  quire: Quire,
-  destination: Destination,
-  point: RestorePoint,
-  topics: readonly PlannedTopic[],
-  choices: RestoreChoices,
-): Promise<AmqpPlan | undefined> {
-  const { amqp } = point;
-  const isWhole = choices.topics.length === 0;
-  const isDone = ({ milestones }: PlannedTopic): boolean => milestones.includes(Milestone.groups);
-  if (amqp === undefined || !choices.groups || (topics.length > 0 && topics.every(isDone))) return undefined;
-  const all = topics.flatMap(({ name: topic, source }) => (topic === source.name ? (source.amqpQueues ?? []).map((queue) => ({ queue, source })) : []));
-  // Between two backups, a queue may have been deleted, and declared again with another topic.
-  const chosen = [...new Map(all.map((each) => [keyOfName(each.queue), each])).values()];
-  const queues: PlannedQueue[] = [];
-  await forEachLimited(chosen.entries(), CALLS_AT_ONCE, async ([at, { queue, source }]) => {
-    queues[at] = { ...queue, topic: source.name, ttls: await restoredTtls(destination, point, source, queue) };
-  });
-  if (!isWhole && queues.length === 0) return undefined;
-  await checkLevel(quire, AMQP_LEVEL, "the backup has AMQP objects, which need");
-  if (amqp.defaultQueueTypes !== undefined) await checkLevel(quire, AMQP_RULES_LEVEL, "the backup has default queue types, which need");
-  if (queues.some(({ name, autoDelete = false }) => belongsToClient({ name, autoDelete, exclusive: false })))
-    await checkLevel(quire, AMQP_DURABILITY_LEVEL, "the backup has auto-delete or server-named queues, which need");
-  if (queues.some(({ ttls = [] }) => ttls.length > 1)) await checkLevel(quire, AMQP_RULES_LEVEL, "the backup has queues whose TTL has changed, which need");
-  return await planAmqp(quire, amqp, queues, isWhole && !topics.some(isDone));
 }
 
 function chooseTopics({ topics }: RestorePoint, { topics: wanted, renames }: RestoreChoices): TopicPoint[] {

@@ -2,18 +2,14 @@
 
 import type { Range } from "../../base/records/copied-batch.js";
 import type { StoredBatch } from "../../client/backup/chunk-codec.js";
-import { keyOfName } from "../../protocols/amqp/model/descriptions.js";
-import { amqpBetween } from "../../protocols/amqp/tools/backup/restore-amqp.js";
 import type { Destination } from "./destination.js";
 import {
   type AccessBackup,
-  type AmqpBackup,
   type Chunk,
   chainName,
   chunkKey,
   type GroupOffset,
   type Manifest,
-  type MqttBackup,
   type PartitionBackup,
   type TopicBackup,
   timeOf,
@@ -43,8 +39,8 @@ export interface RestorePoint extends Pick<Manifest, "shareGroups" | "leftOut"> 
   readonly clusterId: string;
   readonly topics: readonly TopicPoint[];
   readonly access: AccessBackup | undefined;
-  readonly amqp?: AmqpBackup;
-  readonly mqtt?: MqttBackup;
+  /** The manifests of `backup` and `laterBackup`, in which the parts of protocols find their state. */
+  readonly manifests: { readonly earlier: Manifest | undefined; readonly later: Manifest | undefined };
   /** For each producer id, the first epoch whose transaction has a batch after `timeMs`. A producer has one transaction at a time. */
   readonly lateEpochs: ReadonlyMap<number, number>;
 }
@@ -55,7 +51,8 @@ const isIn = (ranges: readonly Range[], offset: number): boolean => ranges.some(
 export const belongsTo = (point: RestorePoint, { endOffset, omitted }: PartitionPoint, { batch, producerId, epoch }: StoredBatch): boolean =>
   batch.baseOffset < endOffset && !isIn(omitted, batch.baseOffset) && epoch < (point.lateEpochs.get(producerId) ?? Number.POSITIVE_INFINITY);
 
-export function pointOf({ id, timeMs, clusterId, topics, access, amqp, mqtt, shareGroups = [], leftOut = [] }: Manifest): RestorePoint {
+export function pointOf(manifest: Manifest): RestorePoint {
+  const { id, timeMs, clusterId, topics, access, shareGroups = [], leftOut = [] } = manifest;
   const points = topics.map((topic) => ({ ...topic, partitions: topic.partitions.map(wholePartition) }));
   return {
     backup: id,
@@ -66,8 +63,7 @@ export function pointOf({ id, timeMs, clusterId, topics, access, amqp, mqtt, sha
     access,
     shareGroups,
     leftOut,
-    ...(amqp && { amqp }),
-    ...(mqtt && { mqtt }),
+    manifests: { earlier: manifest, later: undefined },
     lateEpochs: new Map(),
   };
 }
@@ -96,13 +92,6 @@ export async function pointAt(destination: Destination, timeMs: number): Promise
     }
     if (before !== undefined || topic.createdMs <= timeMs) topics.set(topic.name, topicAt(before, topic, partitions));
   }
-  const { lateEpochs } = scan;
-  const amqp = amqpBetween(
-    earlier?.amqp,
-    later.amqp,
-    [...topics.values()].flatMap(({ amqpQueues = [] }) => amqpQueues),
-  );
-  const mqtt = earlier?.mqtt ?? (later.mqtt && onlyMappings(later.mqtt));
   return {
     backup: earlierId,
     laterBackup: laterId,
@@ -112,14 +101,10 @@ export async function pointAt(destination: Destination, timeMs: number): Promise
     access: (earlier ?? later).access,
     shareGroups: (earlier ?? later).shareGroups ?? [],
     leftOut: (earlier ?? later).leftOut ?? [],
-    ...(amqp && { amqp }),
-    ...(mqtt && { mqtt }),
-    lateEpochs,
+    manifests: { earlier, later },
+    lateEpochs: scan.lateEpochs,
   };
 }
-
-/** The sessions and retained messages of a later backup may be ahead of the time. The restored records then give the retained messages. */
-const onlyMappings = (later: MqttBackup): MqttBackup => ({ ...later, topics: later.topics.map((topic) => ({ ...topic, retained: [] })), coordinators: [] });
 
 /** Leaves out the ranges of open transactions from which the later backup has a carried record. Only a committed record becomes a job. */
 async function withoutCarried(destination: Destination, chain: string, open: readonly Range[], later: PartitionBackup): Promise<readonly Range[]> {
@@ -136,12 +121,7 @@ async function withoutCarried(destination: Destination, chain: string, open: rea
 function topicAt(before: TopicBackup | undefined, later: TopicBackup, partitions: readonly PartitionPoint[]): TopicPoint {
   if (before === undefined) return { ...later, partitions, queues: later.queues.map((queue) => ({ ...queue, jobs: [] })) };
   const hasGrown = partitions.slice(before.partitions.length).some(({ endOffset }) => endOffset > 0);
-  // The added records may have arrived with a TTL that only the later backup knows.
-  const amqpQueues = before.amqpQueues?.map((queue) => {
-    const ttls = later.amqpQueues?.find((each) => keyOfName(each) === keyOfName(queue) && each.group === queue.group)?.ttls;
-    return { ...queue, ...(ttls && { ttls }) };
-  });
-  return { ...before, ...(amqpQueues && { amqpQueues }), partitions: hasGrown ? partitions : partitions.slice(0, before.partitions.length) };
+  return { ...before, partitions: hasGrown ? partitions : partitions.slice(0, before.partitions.length) };
 }
 
 /** The chunks of the earlier backup come first, because retention and compaction have had less time to remove records from them. */

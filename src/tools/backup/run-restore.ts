@@ -8,18 +8,16 @@ import { QUEUE_NUMBERS } from "../../base/queues/queue-settings.js";
 import type { BackupCalls, RawQueue, RawSchedule } from "../../client/backup/backup-calls.js";
 import type { CopyWriter } from "../../client/copy/copy-writer.js";
 import type { Quire } from "../../client/index.js";
-import { restoreAmqp } from "../../protocols/amqp/tools/backup/restore-amqp.js";
-import { restoreMqtt } from "../../protocols/mqtt/tools/backup/restore-mqtt.js";
+import type { RestoreStage } from "./backup-part.js";
 import type { Destination } from "./destination.js";
 import { forEachLimited } from "./for-each-limited.js";
 import { linkNames } from "./job-features.js";
 import { restoreKafkaOffsets } from "./kafka-offsets.js";
-import { chainName, detailsKey, halfKey, type QueueBackup } from "./manifest.js";
+import { chainName, detailsKey, type QueueBackup } from "./manifest.js";
 import { addMilestone, Milestone } from "./milestones.js";
 import { keptAuthors } from "./plan-authors.js";
 import { restorableJobs } from "./restorable-jobs.js";
 import { restoreAccess, restoreAccessOfAuthors } from "./restore-access.js";
-import { indexAttached, transactionIdsOf, withOnly } from "./restore-attached.js";
 import { type RestoreRun, restorePartition } from "./restore-partition.js";
 import { consumerGroupsOf, type PlannedTopic, type RestorePlan } from "./restore-plan.js";
 
@@ -59,10 +57,14 @@ export async function runRestore(quire: Quire, destination: Destination, plan: R
   await forEachLimited(topics, PARTITIONS_AT_ONCE, (topic) => topic.addDetails({ destination, signal }));
   for (const topic of topics) await topic.setOffsets(signal);
   await restoreKafkaOffsets(calls, plan.topics, signal);
-  if (plan.mqtt !== undefined) for (const warning of await restoreMqtt(quire, destination, plan.mqtt, signal)) onWarning?.(warning);
+  const restoreParts = async (stage: RestoreStage): Promise<void> => {
+    for (const { restore } of plan.parts)
+      if (restore?.stage === stage) for (const warning of (await restore.run(signal, plan.authors)) ?? []) onWarning?.(warning);
+  };
+  await restoreParts("progress");
   if (plan.access !== undefined && plan.authors !== undefined) await restoreAccessOfAuthors(quire.security, plan.access, plan.authors.kept);
-  if (plan.amqp !== undefined) await restoreAmqp(quire, plan.amqp, plan.authors, signal);
-  await forEachLimited(topics, PARTITIONS_AT_ONCE, (topic) => topic.addHalfMessages({ destination, signal }));
+  await restoreParts("routes");
+  await restoreParts("writes");
   const schedules = plan.topics.some(({ source }) => source.schedules.length > 0) ? await calls.schedules() : [];
   for (const topic of topics) {
     await topic.addSchedules(schedules, signal);
@@ -98,8 +100,6 @@ class TopicRestore {
   /** Undefined for a partition that is complete, and has got further records since. */
   readonly #writers: (CopyWriter | undefined)[] = [];
   readonly #queues: QueueBackup[] = [];
-  /** By attached partition, the ids of the saved half messages that are not among its records. */
-  readonly #undecided: Set<string>[] = [];
 
   constructor(quire: Quire, calls: BackupCalls, plan: TopicPlan, planned: PlannedTopic) {
     this.planned = planned;
@@ -173,20 +173,6 @@ class TopicRestore {
     });
   }
 
-  /** The topic must have its records, because a producer may commit a message at once, which ends the copy. */
-  async addHalfMessages({ destination, signal }: Pick<RestoreRun, "destination" | "signal">): Promise<void> {
-    const { name: topic, source } = this.planned;
-    const { laterBackup, timeMs } = this.#plan.point;
-    for (const [partition, { halfMessages = [] }] of source.partitions.entries()) {
-      for (const [number, file] of halfMessages.entries()) {
-        signal.throwIfAborted();
-        const [saved, undecided] = [await destination.content(halfKey(file), file), this.#undecided[partition]];
-        const page = undecided === undefined ? saved : withOnly(saved, undecided);
-        await this.#calls.restoreHalfMessages({ topic, topicId: "", partition }, { page, number, untilMs: laterBackup === undefined ? 0 : timeMs });
-      }
-    }
-  }
-
   /** Leaves the offsets alone that a group has already, so that a repeated restore moves no group back. */
   async setOffsets(signal: AbortSignal): Promise<void> {
     const { name: topic, source } = this.planned;
@@ -209,7 +195,7 @@ class TopicRestore {
     const { name: topic, source } = this.planned;
     signal.throwIfAborted();
     for (const { group } of source.queues.filter(({ settings }) => settings.paused !== true)) {
-      if (this.#plan.amqp?.paused.some((held) => held.topic === topic && held.group === group)) continue;
+      if (this.#plan.parts.some(({ paused }) => paused?.some((held) => held.topic === topic && held.group === group))) continue;
       const queue = this.#quire.topic(topic).queue(group);
       if (this.planned.action !== "continue" || (await queue.describe({ signal })).totals.done === 0) await queue.resume({ signal });
     }
@@ -232,15 +218,17 @@ class TopicRestore {
     }
   }
 
-  async #indexAttached({ destination, signal }: RestoreRun, partition: number): Promise<void> {
-    const { name: topic, source, attached, milestones } = this.planned;
+  /** Lets the leader index the attached records. */
+  async #indexAttached({ signal }: RestoreRun, partition: number): Promise<void> {
+    const { name: topic, attached, milestones } = this.planned;
     const planned = attached?.partitions[partition];
     if (planned === undefined || milestones.includes(Milestone.groups)) return;
-    const undecided = new Set<string>();
-    for (const file of source.partitions[partition]?.halfMessages ?? [])
-      for (const id of transactionIdsOf(await destination.content(halfKey(file), file))) undecided.add(id);
-    await indexAttached(this.#calls, { topic, partition, ...planned }, undecided, signal);
-    this.#undecided[partition] = undecided;
+    for (let offset = planned.indexFrom; offset < planned.endOffset; ) {
+      signal.throwIfAborted();
+      const { nextOffset, committedHalfMessages } = await this.#calls.indexAttachedJobs({ topic, topicId: "", partition }, offset);
+      for (const part of this.#plan.parts) await part.committedInStore?.(this.planned, partition, committedHalfMessages);
+      offset = nextOffset;
+    }
   }
 
   /** Present texts stay. A text that contradicts the settings of a prepared topic is harmless, because Kafka clients then get the settings. */

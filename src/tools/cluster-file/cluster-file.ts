@@ -1,18 +1,22 @@
 /** Reads a cluster file, and checks everything that needs no cluster. */
+
 import { QuireError, type Reason } from "../../base/errors.js";
 import { MIB } from "../../base/limits.js";
 import { printable } from "../../base/text/fit-text.js";
 import { unicodeText } from "../../server/config/read-file.js";
 import { readSmallFile, YamlLimitError } from "../../server/config/yaml-file.js";
+import type { StateKind } from "../state-kinds/state-kind.js";
 import { collecting, flag, itemsOf, list, text, unknownName } from "./format/shapes.js";
 import { LineError, type Problem, type Tree, yamlTree } from "./format/yaml-tree.js";
 import type { Section } from "./sections/section.js";
-import { SECTIONS } from "./sections/sections.js";
+import { sectionsOf } from "./sections/sections.js";
 
 export interface ClusterFile {
   readonly path: string;
   /** Whether the file is the export of a caller who saw only a part of the cluster. */
   readonly isPartial: boolean;
+  /** All sections that the file could have. */
+  readonly known: readonly Section[];
   /** The entries of each section that the file has, by their label. */
   readonly sections: ReadonlyMap<Section, ReadonlyMap<string, unknown>>;
   /** By the label of an entry, or the key of a section. */
@@ -23,23 +27,23 @@ const FILE_BYTES_MAX = 32 * MIB;
 const PROBLEMS_MAX = 30;
 const ANCHORS = /^x-/;
 
-const TOP = {
+const topOf = (sections: readonly Section[]) => ({
   $schema: text("The place of this schema, for editors."),
   partial: flag("Marks a file that lists only a part of the cluster. It cannot be applied with --prune."),
-  ...Object.fromEntries(SECTIONS.map(({ key, description, shape }) => [key, list(description, shape)])),
-};
+  ...Object.fromEntries(sections.map(({ key, description, shape }) => [key, list(description, shape)])),
+});
 
-export const clusterFileSchema = (): object => ({
+export const clusterFileSchema = (kinds: readonly StateKind[]): object => ({
   $schema: "http://json-schema.org/draft-07/schema#",
   title: "A Quire cluster as a file",
   type: "object",
   additionalProperties: false,
   patternProperties: { [ANCHORS.source]: { description: "Ignored. A place for YAML anchors." } },
-  properties: Object.fromEntries(Object.entries(TOP).map(([key, { schema }]) => [key, schema])),
+  properties: Object.fromEntries(Object.entries(topOf(sectionsOf(kinds))).map(([key, { schema }]) => [key, schema])),
 });
 
 /** @throws QuireError INVALID_FIELD */
-export function readClusterFile(path: string): ClusterFile {
+export function readClusterFile(path: string, kinds: readonly StateKind[]): ClusterFile {
   // The argument parser turns a positional "-" into an empty text.
   if (path === "") throw new QuireError("INVALID_FIELD", "give the path of a cluster file, or /dev/stdin for a pipe");
   let content: string;
@@ -48,24 +52,26 @@ export function readClusterFile(path: string): ClusterFile {
   } catch (thrown) {
     throw new QuireError("INVALID_FIELD", `cannot read ${path}: ${thrown instanceof YamlLimitError ? "it " : ""}${(thrown as Error).message}`);
   }
-  return parseClusterFile({ path, content });
+  return parseClusterFile({ path, content }, kinds);
 }
 
 /** @throws QuireError INVALID_FIELD with a line for each problem */
-export function parseClusterFile({ path, content }: Record<"path" | "content", string>): ClusterFile {
+export function parseClusterFile({ path, content }: Record<"path" | "content", string>, kinds: readonly StateKind[]): ClusterFile {
+  const known = sectionsOf(kinds);
+  const top = topOf(known);
   const problems: Problem[] = [];
-  const file = { path, isPartial: false, sections: new Map<Section, Map<string, unknown>>(), trees: new Map<string, Tree>() };
+  const file = { path, known, isPartial: false, sections: new Map<Section, Map<string, unknown>>(), trees: new Map<string, Tree>() };
   // Text from a web page is indented with no-break spaces. Those within values stay.
   const spaced = content.replace(/^[ \u00A0-]*(\w+:\u00A0+)?/gm, (start) => start.replaceAll("\u00A0", " "));
   collecting(problems, () => {
     const root = yamlTree(spaced);
     if (root.kind !== "map") throw new LineError(1, "the file has no sections, such as topics; to see an example, run: quire export");
     for (const [key, tree] of root.fields) {
-      const section = SECTIONS.find((each) => each.key === key);
+      const section = known.find((each) => each.key === key);
       file.trees.set(key, tree);
       if (section !== undefined) collecting(problems, () => file.sections.set(section, readEntries(section, tree, file.trees, problems)));
-      else if (key === "partial") file.isPartial = TOP.partial.read(tree, key, problems);
-      else if (key !== "$schema" && !ANCHORS.test(key)) problems.push(unknownName(key, tree, Object.keys(TOP)));
+      else if (key === "partial") file.isPartial = top.partial.read(tree, key, problems);
+      else if (key !== "$schema" && !ANCHORS.test(key)) problems.push(unknownName(key, tree, Object.keys(top)));
     }
   });
   if (problems.length > 0) throw problemsError("INVALID_FIELD", path, problems);

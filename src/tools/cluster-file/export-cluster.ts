@@ -1,7 +1,8 @@
 import type { Quire } from "../../client/index.js";
+import type { StateKind } from "../state-kinds/state-kind.js";
 import { inlineYaml } from "./format/inline-yaml.js";
 import { clusterOf } from "./sections/section.js";
-import { isListable, partialView, SECTIONS } from "./sections/sections.js";
+import { isListable, partialView, sectionsOf } from "./sections/sections.js";
 
 export interface Export {
   readonly sections: Readonly<Record<string, readonly object[]>>;
@@ -12,16 +13,16 @@ export interface Export {
 const LINE_LENGTH_MAX = 120;
 
 /** Equal clusters give equal results. Only the fields of the shapes are written, and none of them holds a secret. */
-export async function exportCluster(quire: Quire): Promise<Export> {
-  const cluster = await clusterOf(quire);
+export async function exportCluster(quire: Quire, kinds: readonly StateKind[]): Promise<Export> {
+  const cluster = await clusterOf(quire, sectionsOf(kinds));
   const sections: Record<string, object[]> = {};
-  for (const section of SECTIONS.filter((each) => isListable(each, cluster))) {
+  for (const section of cluster.sections.filter((each) => isListable(each, cluster))) {
     const own = (await section.list(cluster)).filter((found) => !section.isInternal?.(found) || section.hasOwnSettings?.(found));
     const labelled = [...new Map(own.map((found) => [section.label(found), found]))];
     if (!section.isOrdered) labelled.sort(([a], [b]) => (a < b ? -1 : 1));
     sections[section.key] = labelled.map(([, found]) => section.shape.write(found) as object);
   }
-  return { sections, warning: partialView(SECTIONS, cluster) };
+  return { sections, warning: partialView(cluster.sections, cluster) };
 }
 
 export function exportText({ sections, warning }: Export): string {

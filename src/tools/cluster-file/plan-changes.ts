@@ -2,15 +2,12 @@
 import { dirname, resolve } from "node:path";
 import { QuireError } from "../../base/errors.js";
 import type { Quire } from "../../client/index.js";
-import { amqpQueues, ownTopicOf, storageOf } from "../../protocols/amqp/tools/cluster-file/amqp-section.js";
-import { DEFAULT_MQTT_TOPIC } from "../../protocols/mqtt/model/mapping.js";
 import { type ClusterFile, lineOf, problemsError } from "./cluster-file.js";
 import { type Difference, differencesOf } from "./format/shapes.js";
 import type { Problem } from "./format/yaml-tree.js";
 import { locksCallerOut, quotas, rules, users } from "./sections/access.js";
 import { type Action, type Cluster, clusterOf, type Planning, type Section } from "./sections/section.js";
-import { DATA_SECTIONS, isListable, partialView, SECTIONS } from "./sections/sections.js";
-import { topicLabel } from "./sections/topics.js";
+import { isListable, partialView } from "./sections/sections.js";
 
 export interface Change extends Action {
   readonly kind: "create" | "update" | "delete";
@@ -34,9 +31,9 @@ export type PlanOptions = Pick<Planning, "prunes" | "environment">;
 
 /** @throws QuireError PERMISSION_DENIED if the caller sees too little; FEATURE_LEVEL_UNSUPPORTED, INVALID_FIELD */
 export async function planChanges(quire: Quire, file: ClusterFile, options: PlanOptions): Promise<Plan> {
-  const cluster = await clusterOf(quire);
+  const cluster = await clusterOf(quire, file.known);
   // A deletion also affects the objects that refer to the deleted one.
-  const affected = SECTIONS.filter((each) => file.sections.has(each) || (options.prunes && each.refersTo?.some((other) => file.sections.has(other))));
+  const affected = file.known.filter((each) => file.sections.has(each) || (options.prunes && each.refersTo?.some((other) => file.sections.has(other))));
   const warning = partialView(affected, cluster);
   checkComparable(file, cluster);
   if (options.prunes && warning !== undefined) throw new QuireError("PERMISSION_DENIED", `${warning}; --prune needs a user who does`);
@@ -90,7 +87,7 @@ class Planner {
   }
 
   async plan(): Promise<Pick<Plan, "changes" | "conflicts" | "unlisted">> {
-    const { prunes, caller, found } = this.#planning;
+    const { prunes, caller, found, sections } = this.#planning;
     const unlisted = [...this.#file.sections].flatMap(([section, wanted]) =>
       [...found(section)].flatMap(([label, each]) => (wanted.has(label) || section.isInternal?.(each) ? [] : label)),
     );
@@ -101,10 +98,12 @@ class Planner {
       this.#conflicts.push({ line: (this.#file.trees.get(rules.key) ?? this.#file.trees.get(users.key))?.line, text });
     }
     // Access changes last, so that the caller's permissions stay as they were checked. A user's denials exist before the user does.
+    const access: Section[] = [rules, users, quotas];
+    const data = sections.filter((section) => !access.includes(section));
     const changes = [
-      ...(await this.#sets(DATA_SECTIONS)),
-      ...(await this.#deletions(DATA_SECTIONS.toReversed())),
-      ...(await this.#sets([rules, users, quotas])),
+      ...(await this.#sets(data)),
+      ...(await this.#deletions(data.toReversed())),
+      ...(await this.#sets(access)),
       ...(await this.#deletions([quotas, users, rules])),
     ];
     return { changes, conflicts: this.#conflicts, unlisted: unlisted.filter((label) => !this.#pruned.has(label)) };
@@ -113,12 +112,13 @@ class Planner {
   #choosePruned(unlisted: readonly string[]): void {
     for (const label of unlisted) this.#pruned.add(label);
     const spared = this.#remaining().flatMap(({ section, entry }) => section.keeps?.(entry) ?? []);
-    for (const label of [...spared, topicLabel(DEFAULT_MQTT_TOPIC), users.label({ name: this.#planning.caller.user })]) this.#pruned.delete(label);
+    const fixed = this.#planning.sections.flatMap(({ neverPruned = [] }) => neverPruned);
+    for (const label of [...spared, ...fixed, users.label({ name: this.#planning.caller.user })]) this.#pruned.delete(label);
   }
 
   /** Returns the objects as the plan leaves them, without the internal ones that the file does not list. */
   #remaining(): { section: Section; label: string; entry: unknown }[] {
-    return SECTIONS.flatMap((section) => {
+    return this.#planning.sections.flatMap((section) => {
       const [found, wanted] = [this.#planning.found(section), this.#planning.wanted(section)];
       const staying = [...found].filter(([label, each]) => !this.#pruned.has(label) && !section.isInternal?.(each));
       return [...new Map([...staying, ...wanted])].map(([label, entry]) => ({ section, label, entry: Object.assign({}, found.get(label), entry) }));
@@ -126,17 +126,20 @@ class Planner {
   }
 
   #checkReferences(): void {
-    const { found, wanted } = this.#planning;
-    const known = new Set(SECTIONS.flatMap((section) => [...found(section).keys(), ...wanted(section).keys()]));
-    for (const [label, queue] of wanted(amqpQueues)) if (!found(amqpQueues).has(label)) known.add(topicLabel(ownTopicOf(queue)));
-    const deletedWith = new Map([...found(amqpQueues)].filter(([label]) => this.#pruned.has(label)).map(([label, queue]) => [storageOf(queue), label]));
+    const { found, wanted, sections } = this.#planning;
+    const known = new Set(sections.flatMap((section) => [...found(section).keys(), ...wanted(section).keys()]));
+    const deletedWith = new Map<string | undefined, string>();
+    for (const section of sections) {
+      for (const [label, entry] of wanted(section)) if (section.createsWith && !found(section).has(label)) known.add(section.createsWith(entry));
+      for (const [label, each] of found(section)) if (this.#pruned.has(label)) deletedWith.set(section.deletesWith?.(each), label);
+    }
     const deleted = new Set([...this.#pruned, ...deletedWith.keys()]);
     for (const { section, label, entry } of this.#remaining()) {
       const line = this.#file.trees.get(label)?.line;
       const remedy = line === undefined ? `add the section ${section.key} to prune that too` : "remove this entry too";
-      const queue = [label, ...(section.keeps?.(entry) ?? [])].map((each) => deletedWith.get(each)).find(Boolean);
-      if (queue !== undefined)
-        this.#conflicts.push({ line, text: `--prune would delete ${queue}, and with it data of ${label}; list the queue, or ${remedy}` });
+      const owner = [label, ...(section.keeps?.(entry) ?? [])].map((each) => deletedWith.get(each)).find(Boolean);
+      if (owner !== undefined)
+        this.#conflicts.push({ line, text: `--prune would delete ${owner}, and with it data of ${label}; list the queue, or ${remedy}` });
       for (const used of section.uses?.(entry, this.#planning) ?? []) {
         if (deleted.has(used)) this.#conflicts.push({ line, text: `--prune would delete ${used}, which ${label} needs; list it, or ${remedy}` });
         else if (line !== undefined && !known.has(used))

@@ -1,9 +1,10 @@
 import { Slots } from "../../base/algorithms/slots.js";
 import { sumOf } from "../../base/algorithms/sum-of.js";
 import { QuireError } from "../../base/errors.js";
+import type { ScopedName } from "../../base/queues/served-queue.js";
 import { shown } from "../../base/shown.js";
 import { pause } from "../../base/waiting.js";
-import type { AmqpName, QueueDescription, TopicDescription } from "../../client/index.js";
+import type { QueueDescription, TopicDescription } from "../../client/index.js";
 import { FinishedJobsReader } from "./finished-jobs.js";
 import { GroupMirror } from "./group-mirror.js";
 import { at, attempt, type MirrorContext, sideError } from "./mirror-context.js";
@@ -20,11 +21,8 @@ const CAUGHT_UP_CHECK_MS = 50;
 /** The age below which an empty topic may be a copy that its mirror has not marked yet. */
 const UNMARKED_MS_MAX = 30_000;
 
-const AMQP_SOURCE = "belongs to an AMQP queue, and is copied as an ordinary topic, without the queue's arguments and bindings; see docs/mirror.md";
-const MQTT_SOURCE = "holds MQTT messages, and is copied as an ordinary topic, without mappings, retained messages and sessions; see docs/mirror.md";
-
 /** The queue would expire, drop and dead-letter the copied messages a second time. */
-const belongsToAmqpQueue = (topic: string, { vhost, name }: AmqpName): QuireError =>
+const belongsToAmqpQueue = (topic: string, { vhost, name }: ScopedName): QuireError =>
   new QuireError(
     "NOT_A_COPY",
     `${topic} in the target belongs to the AMQP queue ${shown(name)} in ${shown(vhost)}. After a failover, stop this mirror; otherwise delete that queue, or use --prefix`,
@@ -169,8 +167,7 @@ export class Mirror {
       if (mirror !== undefined) this.#drop(mirror);
       throw belongsToAmqpQueue(copyName, copy.amqpQueue);
     }
-    if (source.amqpQueue !== undefined) this.context.findings.notice(source.name, AMQP_SOURCE);
-    else if (source.holdsMqtt) this.context.findings.notice(source.name, MQTT_SOURCE);
+    if (source.notice !== undefined) this.context.findings.notice(source.name, source.notice);
     if (mirror === undefined || copy === undefined || mirror.source.topicId !== source.topicId || mirror.copy.topicId !== copy.topicId) {
       if (mirror !== undefined) this.#drop(mirror);
       this.#hasNewTopics ||= mirror !== undefined;

@@ -2,13 +2,14 @@ import { QuireError } from "../../base/errors.js";
 import { KAFKA_LEVEL } from "../../base/feature-level.js";
 import { settingsForCopy } from "../../base/queues/copy-settings.js";
 import type { Quire } from "../../client/index.js";
+import { leftOutOfMirror } from "../state-kinds/left-out.js";
+import type { WithStateKinds } from "../state-kinds/state-kind.js";
 import { FinishedJobsReader } from "./finished-jobs.js";
-import { leftInQuire } from "./left-in-quire.js";
 import { sideError } from "./mirror-context.js";
 import type { MirrorSource } from "./mirror-source.js";
 
 /** Returns a Quire cluster as the source of a mirror. */
-export function quireSource({ source, target }: Record<"source" | "target", Quire>): MirrorSource {
+export function quireSource({ source, target, stateKinds }: Record<"source" | "target", Quire> & WithStateKinds): MirrorSource {
   const copier = source.copier();
   const jobs = new FinishedJobsReader(source);
   let searches = 0;
@@ -16,8 +17,8 @@ export function quireSource({ source, target }: Record<"source" | "target", Quir
     clusterId: source.clusterId,
     async topics(isChosen) {
       const chosen = (await source.topics()).filter(({ name }) => isChosen(name));
-      const mapped = new Set((await (await source.backupCalls()).mqtt.sources()).topics.map(({ topic }) => topic));
-      return chosen.map((topic) => ({ ...topic, settings: settingsForCopy(topic), holdsMqtt: mapped.has(topic.name) }));
+      const notices = await Promise.all(stateKinds.map(({ mirror }) => mirror.topicNotices?.(source)));
+      return chosen.map((topic) => ({ ...topic, settings: settingsForCopy(topic), notice: notices.map((noticeOf) => noticeOf?.(topic)).find(Boolean) }));
     },
     read: (at, offset, options) => copier.read(at, offset, options),
     endOffsets: (topic) => source.topic(topic).offsets("latest"),
@@ -63,7 +64,7 @@ export function quireSource({ source, target }: Record<"source" | "target", Quir
     },
     shareConfigs: async () => (await source.backupCalls()).shareConfigs(),
     kafkaConfigs: async (topic) => (await source.backupCalls()).kafkaConfigs(topic),
-    leftOut: (choice) => leftInQuire({ source, target }, choice, { isFirst: searches++ === 0 }),
+    leftOut: (choice) => leftOutOfMirror({ source, target, stateKinds }, choice, { isFirst: searches++ === 0 }),
   };
 }
 

@@ -1,15 +1,17 @@
 /** Backups and restores of the authors of routes, between clusters with simulated time. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { authoredRoutes } from "../../../src/client/backup/authored-routes.js";
 import type { Quire } from "../../../src/client/index.js";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
+import { amqpRoutes } from "../../../src/protocols/amqp/tools/authored-routes.js";
 import { createBackup } from "../../../src/tools/backup/create-backup.js";
 import { Destination } from "../../../src/tools/backup/destination.js";
-import { leftOutOfRestore } from "../../../src/tools/backup/left-out-of-restore.js";
 import { planRestore } from "../../../src/tools/backup/restore-plan.js";
 import { pointAt } from "../../../src/tools/backup/restore-point.js";
 import { runRestore } from "../../../src/tools/backup/run-restore.js";
-import { leftOutOfExport } from "../../../src/tools/cluster-file/left-out-of-export.js";
+import { deadLetterRoutes, scheduleRoutes } from "../../../src/tools/state-kinds/authored-routes.js";
+import { leftOutOfExport, leftOutOfRestore } from "../../../src/tools/state-kinds/left-out.js";
 import { MemoryStore } from "../../core/object-store/memory-store.js";
 import { startStage } from "../../server/security/moves/stage.js";
 
@@ -19,7 +21,7 @@ const EVERYTHING = ["all vhost /", "all exchange /:*", "all queue /:*", "all top
 async function routesOf(quire: Quire) {
   const calls = await quire.backupCalls();
   const amqp = await quire.amqp().storedObjects({ withAuthors: true });
-  const routes = authoredRoutes({ ...amqp, group: await calls.queues(), schedule: await calls.schedules() });
+  const routes = [...amqpRoutes(amqp), ...deadLetterRoutes(await calls.queues()), ...scheduleRoutes(await calls.schedules())];
   return routes.map(({ title, authorship }) => `${title}: ${authorship.authors.map(({ user }) => user)}${authorship.isSuspended ? ", suspended" : ""}`);
 }
 
@@ -40,15 +42,15 @@ async function backUpRoutes() {
   await calls.setSchedule({ topic: "to", name: "tick", cron: "", timeZone: "", everyMs: 1_000, headers: [], priority: 0, tenant: "" });
   await eve.addRules("deny read exchange /:payroll", "deny write exchange /:sink", "deny write topic to");
   const destination = new Destination(new MemoryStore());
-  const { manifest } = await createBackup(admin.quire, destination, { topics: [], full: false, signal });
+  const { manifest } = await createBackup(admin.quire, destination, { topics: [], full: false, stateKinds, signal });
   assert.match(String(await destination.store.get(`backups/${manifest.id}.jsonl`)), /^{"format":6,/);
-  return { destination, routes: await routesOf(admin.quire), exportLacks: await leftOutOfExport(admin.quire) };
+  return { destination, routes: await routesOf(admin.quire), exportLacks: await leftOutOfExport(admin.quire, stateKinds) };
 }
 
 const saved = await backUpRoutes();
 
 async function plan(quire: Quire, access: boolean) {
-  const choices = { topics: [], renames: new Map(), replicasMax: 1, groups: true, access };
+  const choices = { topics: [], renames: new Map(), stateKinds, replicasMax: 1, groups: true, access };
   const planned = await planRestore(quire, saved.destination, await pointAt(saved.destination, Number.POSITIVE_INFINITY), choices);
   return { leftOut: (await leftOutOfRestore(quire, planned, choices)).join("\n"), run: () => runRestore(quire, saved.destination, planned, { signal }) };
 }

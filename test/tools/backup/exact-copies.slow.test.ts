@@ -1,20 +1,21 @@
 /** The state beside records that backups and mirrors carry from one cluster to another, and the state that they name as left out. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { planText } from "../../../src/cli/backup/plan-text.js";
 import { reportOf, statusLine } from "../../../src/cli/mirror/mirror-report.js";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
 import { startTestCluster } from "../../../src/testing/index.js";
 import { createBackup } from "../../../src/tools/backup/create-backup.js";
 import { Destination } from "../../../src/tools/backup/destination.js";
-import { leftOutOfRestore } from "../../../src/tools/backup/left-out-of-restore.js";
 import { planRestore } from "../../../src/tools/backup/restore-plan.js";
 import { pointAt } from "../../../src/tools/backup/restore-point.js";
 import { runRestore } from "../../../src/tools/backup/run-restore.js";
-import { leftOutOfExport } from "../../../src/tools/cluster-file/left-out-of-export.js";
 import { Findings } from "../../../src/tools/mirror/findings.js";
 import { Mirror } from "../../../src/tools/mirror/mirror.js";
 import { quireSource } from "../../../src/tools/mirror/quire-source.js";
 import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
+import { leftOutOfExport, leftOutOfRestore } from "../../../src/tools/state-kinds/left-out.js";
 import { MemoryStore } from "../../core/object-store/memory-store.js";
 import { FakeClock } from "../../support/fake-clock.js";
 
@@ -48,7 +49,7 @@ async function setUp(context: TestContext) {
   await source.topic.create({ partitions: 1 });
   const lines: string[] = [];
   const mirror = new Mirror({
-    source: quireSource({ source: source.quire, target: target.quire }),
+    source: quireSource({ source: source.quire, target: target.quire, stateKinds }),
     target: target.quire,
     choice: topicChoice({ topics: ["*"], exclude: [], groups: ["*"], prefix: "" }),
     followsSettings: true,
@@ -65,8 +66,8 @@ async function setUp(context: TestContext) {
     },
     async restore({ groups = true } = {}): Promise<void> {
       const destination = new Destination(new MemoryStore());
-      await createBackup(source.quire, destination, { topics: [], full: false, signal });
-      const choices = { topics: [], renames: new Map(), replicasMax: 1, groups, access: true };
+      await createBackup(source.quire, destination, { topics: [], full: false, stateKinds, signal });
+      const choices = { topics: [], renames: new Map(), stateKinds, replicasMax: 1, groups, access: true };
       const plan = await planRestore(target.quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices);
       lines.push(planText({ ...plan, leftOut: await leftOutOfRestore(target.quire, plan, choices) }, undefined));
       await runRestore(target.quire, destination, plan, { signal });
@@ -201,14 +202,14 @@ async function withOtherState(context: TestContext) {
 test("a mirror and an export name only the left-out state that exists", async (context) => {
   const plain = await setUp(context);
   await plain.copy.mirror();
-  assert.deepEqual([plain.said(), await leftOutOfExport(plain.source.quire)], ["", []]);
+  assert.deepEqual([plain.said(), await leftOutOfExport(plain.source.quire, stateKinds)], ["", []]);
   const { source, copy, said } = await withOtherState(context);
   await copy.mirror();
   assert.equal(
     said(),
     "not copied: 1 user (alice) not copied: 1 schedule (nightly of jobs) not copied: the setting abandonAfterMs of 1 queue group (run of jobs)",
   );
-  assert.deepEqual(await leftOutOfExport(source.quire), ["1 consumer group (readers)"]);
+  assert.deepEqual(await leftOutOfExport(source.quire, stateKinds), ["1 consumer group (readers)"]);
 });
 
 test("totals, progress and named producers are named by a mirror, the first backup and a restore, and not again by later backups", async (context) => {
@@ -229,7 +230,7 @@ test("totals, progress and named producers are named by a mirror, the first back
   await mirror.nameLeftOut();
   assert.equal(said(), lines.map((line) => `not copied: ${line}`).join(" "));
   const destination = new Destination(new MemoryStore());
-  const backUp = () => createBackup(source.quire, destination, { topics: [], full: false, signal });
+  const backUp = () => createBackup(source.quire, destination, { topics: [], full: false, stateKinds, signal });
   const [first, second] = [await backUp(), await backUp()];
   assert.deepEqual([first.leftOut, second.leftOut, second.manifest.leftOut], [lines, [], lines]);
   await copy.restore();
@@ -241,7 +242,7 @@ test("totals, progress and named producers are named by a mirror, the first back
 
 test("a backup of chosen topics names the rest of the cluster's state", async (context) => {
   const { source } = await withOtherState(context);
-  const { manifest } = await createBackup(source.quire, new Destination(new MemoryStore()), { topics: ["jobs"], full: false, signal });
+  const { manifest } = await createBackup(source.quire, new Destination(new MemoryStore()), { topics: ["jobs"], full: false, stateKinds, signal });
   assert.deepEqual(manifest.leftOut, ["1 user (alice)", "the configurations of 1 share group (mailer)"]);
 });
 
@@ -250,7 +251,10 @@ test("a restore names the state that the cluster keeps, and the groups that were
   await target.calls.restoreShareConfigs(limitOf("9"));
   await target.quire.security.createUser("alice");
   await copy.restore();
-  assert.match(said(), /Not restored: - the configurations of 1 share group \(mailer\), because the cluster keeps its own - the roles of 1 user \(alice\)/);
+  assert.match(
+    said(),
+    /Not restored: - the roles of 1 user \(alice\), [a-z ]+ - the configurations of 1 share group \(mailer\), because the cluster keeps its own/,
+  );
   await target.topic.delete();
   await copy.restore({ groups: false });
   assert.match(said(), /Not restored: - 1 consumer group \(readers\) - 1 queue group \(run of jobs\) - 1 schedule \(nightly of jobs\)/);

@@ -1,9 +1,11 @@
 /** Flows, results and moved jobs in backups and mirrors. Each copy stands beside its original, with the prefix "copy.". */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
 import { systemClock } from "../../../src/base/system-ports.js";
 import { decodeJobIndex, encodeJobIndex } from "../../../src/core/broker/formats/job-index.js";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
 import { startTestCluster } from "../../../src/testing/start-test-cluster.js";
 import { createBackup } from "../../../src/tools/backup/create-backup.js";
 import { Destination } from "../../../src/tools/backup/destination.js";
@@ -38,7 +40,7 @@ async function setUp(context: TestContext, topics = ["numbers", "sums"]) {
   const destination = new Destination(new MemoryStore());
   const lines: string[] = [];
   const mirror = new Mirror({
-    source: quireSource({ source: quire, target: quire }),
+    source: quireSource({ source: quire, target: quire, stateKinds }),
     target: quire,
     choice: topicChoice({ topics, exclude: [], groups: ["*"], prefix: "copy." }),
     followsSettings: true,
@@ -51,9 +53,9 @@ async function setUp(context: TestContext, topics = ["numbers", "sums"]) {
     await clock.advance(0);
     await mirror.followGroups();
   };
-  const backUp = () => createBackup(quire, destination, { topics, full: false, signal });
+  const backUp = () => createBackup(quire, destination, { topics, full: false, stateKinds, signal });
   const restore = async ({ groups = true, timeMs = Number.POSITIVE_INFINITY } = {}): Promise<void> => {
-    const choices = { topics, renames: new Map(topics.map((name) => [name, `copy.${name}`])), replicasMax: 1, groups, access: false };
+    const choices = { topics, renames: new Map(topics.map((name) => [name, `copy.${name}`])), stateKinds, replicasMax: 1, groups, access: false };
     const plan = await planRestore(quire, destination, await pointAt(destination, timeMs), choices);
     lines.push(...(plan.warnings ?? []));
     await runRestore(quire, destination, plan, { signal });

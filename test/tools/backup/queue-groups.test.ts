@@ -1,7 +1,9 @@
 /** Backups and restores of queue groups, in a cluster with simulated time. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Topic, TopicSettings } from "../../../src/client/index.js";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
 import { createBackup } from "../../../src/tools/backup/create-backup.js";
 import { Destination } from "../../../src/tools/backup/destination.js";
 import { planRestore } from "../../../src/tools/backup/restore-plan.js";
@@ -27,10 +29,10 @@ async function setUp(context: TestContext, settings?: TopicSettings) {
   /** Runs `meanwhile` between the first capture and the copying of its records, which is when a backup lists the schedules. */
   const backUp = (meanwhile?: () => Promise<void>) => {
     if (meanwhile !== undefined) context.mock.method(calls, "schedules", () => meanwhile().then(() => []), { times: 1 });
-    return createBackup(quire, destination, { topics: [topic.name], full: false, signal });
+    return createBackup(quire, destination, { topics: [topic.name], full: false, stateKinds, signal });
   };
   const restore = async ({ groups = true } = {}): Promise<Topic<number>> => {
-    const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), replicasMax: 1, groups, access: false };
+    const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), stateKinds, replicasMax: 1, groups, access: false };
     await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices), { signal });
     return quire.topic("restored");
   };

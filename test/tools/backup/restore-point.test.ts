@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Quire, Topic } from "../../../src/client/index.js";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
 import { createBackup } from "../../../src/tools/backup/create-backup.js";
 import { Destination } from "../../../src/tools/backup/destination.js";
 import { planRestore } from "../../../src/tools/backup/restore-plan.js";
@@ -14,7 +15,7 @@ const { signal } = new AbortController();
 test("a consumer group that began at the end between two backups skips nothing after a restore to a point in time", async (context) => {
   const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
   const destination = new Destination(new MemoryStore());
-  const backUp = () => createBackup(quire, destination, { topics: [topic.name], full: false, signal });
+  const backUp = () => createBackup(quire, destination, { topics: [topic.name], full: false, stateKinds, signal });
   const consume = async (name: string): Promise<number[]> => {
     const values: number[] = [];
     const consumer = await quire.topic<number>(name).consume("readers", ({ value }) => void values.push(value), { from: "latest" });
@@ -27,7 +28,7 @@ test("a consumer group that began at the end between two backups skips nothing a
   await topic.send(1);
   await cluster.clock.advance("10 seconds");
   const { manifest } = await backUp();
-  const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), replicasMax: 1, groups: true, access: false };
+  const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), stateKinds, replicasMax: 1, groups: true, access: false };
   await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, manifest.timeMs - 1_000), choices), { signal });
   assert.deepEqual([await consume(topic.name), await consume("restored")], [[1], [1]]);
 });
@@ -38,7 +39,7 @@ test("a consumer group that began at the end between two backups skips nothing a
  */
 async function backUpOpenTransactions(context: TestContext, quire: Quire, topic: Topic<number>): Promise<() => Promise<void>> {
   const destination = new Destination(new MemoryStore());
-  const backUp = () => createBackup(quire, destination, { topics: [topic.name], full: false, signal });
+  const backUp = () => createBackup(quire, destination, { topics: [topic.name], full: false, stateKinds, signal });
   for (const value of [0, 1, 2, 3]) await topic.send(value);
   const calls = await quire.backupCalls();
   const capture = calls.capture.bind(calls);
@@ -48,7 +49,7 @@ async function backUpOpenTransactions(context: TestContext, quire: Quire, topic:
   await backUp();
   return async () => {
     const { manifest } = await backUp();
-    const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), replicasMax: 1, groups: true, access: false };
+    const choices = { topics: [], renames: new Map([[topic.name, "restored"]]), stateKinds, replicasMax: 1, groups: true, access: false };
     await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, manifest.timeMs - 1_000), choices), { signal });
   };
 }

@@ -1,8 +1,10 @@
 /** A destination that fails in one way. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
 import { StoreFull } from "../../../src/base/store-failures.js";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
 import { createBackup } from "../../../src/tools/backup/create-backup.js";
 import { Destination } from "../../../src/tools/backup/destination.js";
 import { pruneBackups } from "../../../src/tools/backup/prune-backups.js";
@@ -17,7 +19,7 @@ async function setUp(context: TestContext) {
   const { quire, topic } = await clusterWithTopic(context, { brokers: 1 });
   const store = new MemoryStore();
   const destination = new Destination(store);
-  const backUp = () => topic.send(1, { partition: 0 }).then(() => createBackup(quire, destination, { topics: [], full: false, signal }));
+  const backUp = () => topic.send(1, { partition: 0 }).then(() => createBackup(quire, destination, { topics: [], full: false, stateKinds, signal }));
   for (let count = 0; count < 4; count++) await backUp();
   return {
     ...{ store, destination, backUp, ids: await destination.ids() },

@@ -4,6 +4,7 @@ import { Ajv } from "ajv";
 import { parse } from "yaml";
 import { QuireError } from "../../../src/client/index.js";
 import { tableNames } from "../../../src/client/outbox/table-names.js";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
 import { checkPlan } from "../../../src/tools/cluster-file/apply-plan.js";
 import { clusterFileSchema, parseClusterFile } from "../../../src/tools/cluster-file/cluster-file.js";
 import { exportCluster, exportText } from "../../../src/tools/cluster-file/export-cluster.js";
@@ -47,13 +48,13 @@ quotas: [{ user: no, connections: 9, bytesInPerSecond: 1MiB }, { clientId: "*", 
 async function start(t: TestContext, brokers = 1) {
   const { cluster, quire } = await startMemoryCluster({ brokers });
   t.after(() => cluster.stop());
-  const plan = (content: string, prunes = false) => planChanges(quire, parseClusterFile({ path: "f", content }), { prunes, environment: {} });
+  const plan = (content: string, prunes = false) => planChanges(quire, parseClusterFile({ path: "f", content }, stateKinds), { prunes, environment: {} });
   const apply = async (content: string, { prunes = false, allowsLoss = false } = {}): Promise<string[]> => {
     const planned = await plan(content, prunes);
     await (await checkPlan(planned, { allowsLoss }))();
     return planned.changes.map(({ kind, label }) => `${kind} ${label}`);
   };
-  return { quire, plan, apply, exported: async () => exportText(await exportCluster(quire)) };
+  return { quire, plan, apply, exported: async () => exportText(await exportCluster(quire, stateKinds)) };
 }
 
 test("an export fits the schema, and makes an equal cluster even if every run fails after its first change", async (t) => {
@@ -63,7 +64,7 @@ test("an export fits the schema, and makes an equal cluster even if every run fa
   const file = await source.exported();
   assert.match(file, /share.auto.offset.reset"?: earliest.*shareGroup: true/s);
   assert.match(file, /timestampType: append\n +kafkaConfigs: { compression.type: lz4/);
-  const fits = new Ajv({ allowUnionTypes: true }).compile(clusterFileSchema());
+  const fits = new Ajv({ allowUnionTypes: true }).compile(clusterFileSchema(stateKinds));
   assert.ok(fits(parse(file)), JSON.stringify(fits.errors));
   assert.equal(fits({ topics: [{ name: "a", partition: 1 }] }), false);
   const target = await start(t);

@@ -4,18 +4,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
 import { type ClusterFile, clusterFileSchema, parseClusterFile, readClusterFile } from "../../../src/tools/cluster-file/cluster-file.js";
 import { inlineYaml } from "../../../src/tools/cluster-file/format/inline-yaml.js";
 
 const entriesOf = ({ sections }: ClusterFile): unknown[] => [...sections.values()].flatMap((entries) => [...entries.values()]);
-const read = (content: string): unknown[] => entriesOf(parseClusterFile({ path: "f", content }));
+const read = (content: string): unknown[] => entriesOf(parseClusterFile({ path: "f", content }, stateKinds));
 
 test("the shipped JSON Schema is the one that quire export --schema prints", () => {
-  assert.deepEqual(JSON.parse(readFileSync("deploy/cluster.schema.json", "utf8")), clusterFileSchema());
+  assert.deepEqual(JSON.parse(readFileSync("deploy/cluster.schema.json", "utf8")), clusterFileSchema(stateKinds));
 });
 
 test("the error for an empty path says how to read a pipe", () => {
-  assert.throws(() => readClusterFile(""), /stdin for a pipe/);
+  assert.throws(() => readClusterFile("", stateKinds), /stdin for a pipe/);
 });
 
 test("names that look like other values stay text, also for other readers of an export", () => {
@@ -44,10 +45,10 @@ test("a file means the same in any Unicode encoding, with any line ends, and wit
   const wide = [Buffer.from(crlf, "utf16le"), Buffer.from(crlf, "utf16le").swap16(), Buffer.from(text, "utf16le")];
   for (const bytes of [text, crlf, text.replaceAll("\n", "\r"), text.replaceAll("  ", "\u00a0\u00a0"), ...wide]) {
     writeFileSync(path, bytes);
-    assert.deepEqual(entriesOf(readClusterFile(path)), [{ name: "t", partitions: 1000, retentionMs: 5_400_000 }]);
+    assert.deepEqual(entriesOf(readClusterFile(path, stateKinds)), [{ name: "t", partitions: 1000, retentionMs: 5_400_000 }]);
   }
   writeFileSync(path, text, "latin1");
-  assert.throws(() => readClusterFile(path), /line 1 is not text/);
+  assert.throws(() => readClusterFile(path, stateKinds), /line 1 is not text/);
 });
 
 test("every mistake is reported with its line", () => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
 import { Findings } from "../../../src/tools/mirror/findings.js";
 import { Mirror } from "../../../src/tools/mirror/mirror.js";
 import { quireSource } from "../../../src/tools/mirror/quire-source.js";
@@ -10,7 +11,7 @@ import { clusterWithTopic } from "../../testing/support.js";
 test("an unchanged position is set again every 10 minutes, which keeps its group from expiring in the target or brings it back", async (context) => {
   const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
   await topic.send(1);
-  const real = quireSource({ source: quire, target: quire });
+  const real = quireSource({ source: quire, target: quire, stateKinds });
   const groups = { ...real.groups, list: async () => ["readers"], inSource: async () => [{ topic: topic.name, partition: 0, committed: 1 }] };
   const clock = new FakeClock();
   const choice = topicChoice({ topics: [topic.name], exclude: [], groups: ["*"], prefix: "copy." });
@@ -37,7 +38,7 @@ test("the positions of a group that was deleted and created again move back with
   await topic.update({ partitions: 2 });
   for (const partition of [0, 0, 1, 1]) await topic.send(1, { partition });
   let commits: number[] = [];
-  const real = quireSource({ source: quire, target: quire });
+  const real = quireSource({ source: quire, target: quire, stateKinds });
   const groups = {
     ...real.groups,
     list: async () => (commits.length === 0 ? [] : ["readers"]),
@@ -68,7 +69,7 @@ test("a position in a topic that was created again during a round does not reach
   await fillAndCommit(1);
   const choice = topicChoice({ topics: [topic.name], exclude: [], groups: ["*"], prefix: "copy." });
   const options = { target: quire, choice, followsSettings: true, clock: new FakeClock(), findings: new Findings(() => {}) };
-  const mirror = new Mirror({ ...options, source: quireSource({ source: quire, target: quire }) });
+  const mirror = new Mirror({ ...options, source: quireSource({ source: quire, target: quire, stateKinds }) });
   context.after(() => mirror.stop());
   await mirror.followTopics(true);
   await cluster.clock.advance(0);

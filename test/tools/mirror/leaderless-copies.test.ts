@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
 import { Findings } from "../../../src/tools/mirror/findings.js";
 import { Mirror } from "../../../src/tools/mirror/mirror.js";
 import { quireSource } from "../../../src/tools/mirror/quire-source.js";
@@ -16,7 +17,7 @@ test("idle partitions that get records while their copies have no leader do not 
   await wide.create({ partitions: PARTITIONS });
   const clock = new FakeClock();
   const choice = topicChoice({ topics: ["numbers", "wide"], exclude: [], groups: [], prefix: "copy." });
-  const source = quireSource({ source: quire, target: quire });
+  const source = quireSource({ source: quire, target: quire, stateKinds });
   const mirror = new Mirror({ source, target: quire, choice, followsSettings: true, clock, findings: new Findings(() => {}) });
   context.after(() => mirror.stop());
   await mirror.followTopics(true);
@@ -38,7 +39,7 @@ test("busy partitions without a leader hold up other topics only once, however m
   await Promise.all(Array.from({ length: 2 * PARTITIONS }, (_, partition) => wide.send(1, { partition })));
   const clock = new FakeClock();
   const choice = topicChoice({ topics: ["numbers", "wide"], exclude: [], groups: [], prefix: "copy." });
-  const working = quireSource({ source: quire, target: quire });
+  const working = quireSource({ source: quire, target: quire, stateKinds });
   let isLeaderless = false;
   const read: typeof working.read = (at, offset, options) => {
     if (at.topic !== "wide") return working.read(at, offset, options);

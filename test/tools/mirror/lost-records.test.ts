@@ -1,7 +1,9 @@
 /** A source that loses records is played by two topics with the same beginning. The mirror reads the second one in place of the first. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { ReadRange } from "../../../src/client/copy/copier.js";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
 import { Findings } from "../../../src/tools/mirror/findings.js";
 import { Mirror } from "../../../src/tools/mirror/mirror.js";
 import type { MirrorSource } from "../../../src/tools/mirror/mirror-source.js";
@@ -15,7 +17,7 @@ const LOST = /^numbers: offset 1 of partition 0 has another record in the source
 /** Returns a running mirror that has copied the values 1 and 2. */
 async function setUp(context: TestContext, alter = (range: ReadRange): ReadRange => range) {
   const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
-  const real = quireSource({ source: quire, target: quire });
+  const real = quireSource({ source: quire, target: quire, stateKinds });
   let name = topic.name;
   let reads = 0;
   const source: MirrorSource = {
@@ -152,7 +154,7 @@ test("a mirror waits for further records if the source has lost only some that w
 
 test("a mirror tells of records that the source has deleted from a partition that was empty at first", async (context) => {
   const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
-  const real = quireSource({ source: quire, target: quire });
+  const real = quireSource({ source: quire, target: quire, stateKinds });
   const source: MirrorSource = {
     ...real,
     async read(at, offset, options) {

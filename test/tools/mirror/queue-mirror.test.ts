@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { runMirror } from "../../../src/cli/mirror/run-mirror.js";
 import type { Quire } from "../../../src/client/index.js";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
 import { Findings } from "../../../src/tools/mirror/findings.js";
 import { Mirror } from "../../../src/tools/mirror/mirror.js";
 import { quireSource } from "../../../src/tools/mirror/quire-source.js";
@@ -14,7 +15,7 @@ const SKIPS = /^queue group a of numbers: has unfinished jobs that workers in th
 function mirrorOf(context: TestContext, quire: Quire, pattern: string) {
   const lines: string[] = [];
   const mirror = new Mirror({
-    source: quireSource({ source: quire, target: quire }),
+    source: quireSource({ source: quire, target: quire, stateKinds }),
     target: quire,
     choice: topicChoice({ topics: [pattern], exclude: [], groups: ["*"], prefix: "copy." }),
     followsSettings: true,

@@ -7,7 +7,7 @@ import { inlineYaml } from "../../../tools/cluster-file/format/inline-yaml.js";
 import { count, record, text, type ValueOf } from "../../../tools/cluster-file/format/shapes.js";
 import { type Action, may, type Planning, refuseSetting, type Section } from "../../../tools/cluster-file/sections/section.js";
 import { topicLabel, topics } from "../../../tools/cluster-file/sections/topics.js";
-import { checkMappingFilters } from "../model/mapping.js";
+import { checkMappingFilters, DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
 import { covers } from "../model/names.js";
 
 const shape = record(
@@ -26,6 +26,7 @@ export const mqttMappings: Section<Entry> = {
   toSeeAll: [may("describe", "cluster")],
   refersTo: [topics],
   isOrdered: true,
+  neverPruned: [topicLabel(DEFAULT_MQTT_TOPIC)],
   label: ({ filter }) => `MQTT mapping ${inlineYaml(filter)}`,
   check({ filter, topic }) {
     checkMappingFilters([filter]);

@@ -5,7 +5,6 @@ import { QUEUE_NUMBERS as bounds, changesKeeping, checkQueueSettings, defaultQue
 import { jobFeaturesNotEnabled } from "../../../base/refusals.js";
 import type { QueueOptions, QueueSummary, Quire } from "../../../client/index.js";
 import { rethrowWithOptionName, settingsOf } from "../../../client/queue/work-options.js";
-import { adoptedTopicOf } from "../../../protocols/amqp/model/queue-rules.js";
 import { choice, count, duration, flag, record, type Shape, size, text, type ValueOf } from "../format/shapes.js";
 import { queueLosses } from "../risks/queue-losses.js";
 import { may, refuseSetting, type Section } from "./section.js";
@@ -61,7 +60,6 @@ const shape = record({ name: text("The name of the group."), topic: text("The to
 type Entry = ValueOf<typeof shape>;
 type Found = Entry & { readonly summary: QueueSummary; readonly isInternal: boolean };
 
-export const amqpObjects = (quire: Quire) => quire.amqp().storedObjects({});
 const consumerGroups = async (quire: Quire): Promise<Set<string>> => new Set((await quire.groups().list()).map(({ name }) => name));
 
 export const queueGroups: Section<Entry, Found> = {
@@ -77,11 +75,11 @@ export const queueGroups: Section<Entry, Found> = {
     checkTopicName(entry.topic);
     settingsOf(optionsOf(entry));
   },
-  async list({ quire, once }) {
-    const groups = await quire.queues();
-    const queues = groups.some(({ amqpQueue }) => amqpQueue) ? (await once(amqpObjects)).queue : [];
+  async list(cluster) {
+    const groups = await cluster.quire.queues();
     // An AMQP queue creates its group, unless it is attached to an existing one.
-    const attached = new Set(queues.filter((queue) => !queue.ownsTopic && !adoptedTopicOf(queue.arguments)).map(({ topic, group }) => `${topic} ${group}`));
+    const serving = groups.some(({ amqpQueue }) => amqpQueue) ? cluster.sections : [];
+    const attached = new Set((await Promise.all(serving.map((section) => section.attachedGroups?.(cluster) ?? []))).flat());
     return groups.map((summary) => ({
       ...{ tenantLimits: { concurrency: 0, rate: 0 }, abandonAfterMs: 0, keepFinished: { ms: 0 }, filter: {} },
       ...summary,
@@ -89,7 +87,7 @@ export const queueGroups: Section<Entry, Found> = {
       retries: { ...summary.retries, lostLeases: Math.max(summary.retries.lostLeases, bounds.lostLeasesMax.min) },
       name: summary.group,
       summary,
-      isInternal: summary.amqpQueue !== undefined && !attached.has(`${summary.topic} ${summary.group}`),
+      isInternal: summary.amqpQueue !== undefined && !attached.has(queueGroups.label({ name: summary.group, topic: summary.topic })),
     }));
   },
   isInternal: ({ isInternal }) => isInternal,

@@ -8,17 +8,20 @@ export interface Cluster {
   readonly quire: Quire;
   readonly caller: Caller;
   readonly featureLevel: number;
+  /** All sections of this build. */
+  readonly sections: readonly Section[];
   may(permission: Permission): boolean;
   /** Calls each function once, and returns the same result afterwards. */
   once<Result>(make: (quire: Quire) => Result): Result;
 }
 
-export async function clusterOf(quire: Quire): Promise<Cluster> {
+export async function clusterOf(quire: Quire, sections: readonly Section[]): Promise<Cluster> {
   const caller = await quire.security.caller();
   const results = new Map<unknown, unknown>();
   return {
     quire,
     caller,
+    sections,
     featureLevel: (await quire.backupCalls()).featureLevel,
     may: (permission) => caller.unrestricted || allows(caller.rules, permission),
     once<Result>(make: (quire: Quire) => Result): Result {
@@ -68,6 +71,8 @@ export interface Section<Entry = unknown, Found extends Entry = Entry> {
   readonly refersTo?: readonly Section[];
   /** Whether the order of the entries has a meaning. */
   readonly isOrdered?: true;
+  /** The labels of the objects in other sections that pruning always spares. */
+  readonly neverPruned?: readonly string[];
   /** Identifies an object among those of all sections, in words for people. */
   label(entry: Entry): string;
   /** Checks what needs no cluster. @throws QuireError */
@@ -81,6 +86,12 @@ export interface Section<Entry = unknown, Found extends Entry = Entry> {
   uses?(entry: Entry, planning: Planning): readonly string[];
   /** Returns the labels of the objects that pruning spares while this one exists. */
   keeps?(entry: Entry): readonly string[];
+  /** Returns the label of the object that the cluster creates together with this one. */
+  createsWith?(entry: Entry): string;
+  /** Returns the label of the object that the cluster deletes together with this one. */
+  deletesWith?(found: Found): string | undefined;
+  /** Returns the labels of the queue groups that objects of this section serve, but have not created. */
+  attachedGroups?(cluster: Cluster): Promise<readonly string[]>;
   /** Corrects the differences where settings have defaults, or depend on each other. */
   compare?(comparison: Comparison<Entry, Found> & { readonly found: Found }, planning: Planning): readonly Difference[];
   /** Objects with a lower rank are set earlier, and deleted later. */

@@ -1,28 +1,13 @@
 import type { Permission } from "../../../base/access/access.js";
-import { amqpQueues, bindings, exchanges, policies, virtualHosts } from "../../../protocols/amqp/tools/cluster-file/amqp-section.js";
-import { mqttMappings } from "../../../protocols/mqtt/tools/mappings-section.js";
-import { quotas, rules, users } from "./access.js";
-import { queueGroups } from "./queue-groups.js";
-import { schedules } from "./schedules.js";
+import type { StateKind } from "../../state-kinds/state-kind.js";
 import type { Cluster, Section } from "./section.js";
-import { shareGroups } from "./share-groups.js";
-import { topics } from "./topics.js";
 
-/** In the order of creation. Deletions have the reverse order. */
-export const DATA_SECTIONS: readonly Section[] = [
-  topics,
-  shareGroups,
-  queueGroups,
-  virtualHosts,
-  policies,
-  exchanges,
-  amqpQueues,
-  bindings,
-  schedules,
-  mqttMappings,
-];
-
-export const SECTIONS: readonly Section[] = [...DATA_SECTIONS, users, rules, quotas];
+/** Returns the sections in the order of creation. Deletions have the reverse order. */
+export const sectionsOf = (kinds: readonly StateKind[]): Section[] =>
+  kinds
+    .flatMap(({ definition }) => definition.file ?? [])
+    .sort((a, b) => a.position - b.position)
+    .flatMap(({ sections }) => sections);
 
 /** The lists that need a permission on the cluster are all or nothing. */
 export const isListable = (section: Section, cluster: Cluster): boolean =>

@@ -1,7 +1,9 @@
 /** Backups and restores of AMQP's objects, between clusters with simulated time. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Quire } from "../../../../src/client/index.js";
+import { stateKinds } from "../../../../src/installed/state-kinds.js";
 import { pack } from "../../../../src/protocols/amqp/model/packed.js";
 import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
 import { planAmqp } from "../../../../src/protocols/amqp/tools/backup/restore-amqp.js";
@@ -28,9 +30,9 @@ async function setUp(t: TestContext, given?: Awaited<ReturnType<typeof start>>) 
   const source = given ?? (await start(t, NOW_MS));
   const store = new MemoryStore();
   const destination = new Destination(store);
-  const backUp = async () => (await createBackup(source.quire, destination, { topics: [], full: false, signal })).manifest;
+  const backUp = async () => (await createBackup(source.quire, destination, { topics: [], full: false, stateKinds, signal })).manifest;
   const restore = async (quire: Quire, given: Partial<RestoreChoices> = {}, timeMs = Number.POSITIVE_INFINITY) => {
-    const choices = { topics: [], renames: new Map(), replicasMax: 1, groups: true, access: false, ...given };
+    const choices = { topics: [], renames: new Map(), stateKinds, replicasMax: 1, groups: true, access: false, ...given };
     await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, timeMs), choices), { signal });
   };
   const formatOf = async (id: string): Promise<unknown> => JSON.parse(String(await store.get(`backups/${id}.jsonl`)).split("\n")[0] ?? "").format;

@@ -1,4 +1,5 @@
 /** Backups and restores of MQTT's state, between clusters of three brokers in simulated time. */
+
 import assert from "node:assert/strict";
 import { before, mock, test } from "node:test";
 import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.js";
@@ -7,6 +8,9 @@ import { systemClock, systemRandom } from "../../../../src/base/system-ports.js"
 import { MQTT_PARTITIONS, MQTT_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
 import { planText } from "../../../../src/cli/backup/plan-text.js";
 import type { Quire } from "../../../../src/client/index.js";
+import { stateKinds } from "../../../../src/installed/state-kinds.js";
+import { MqttBackupCalls } from "../../../../src/protocols/mqtt/client/mqtt-backup-calls.js";
+import { mqttIn } from "../../../../src/protocols/mqtt/tools/backup/saved-mqtt.js";
 import { startTestCluster } from "../../../../src/testing/index.js";
 import { createBackup } from "../../../../src/tools/backup/create-backup.js";
 import { Destination } from "../../../../src/tools/backup/destination.js";
@@ -36,14 +40,14 @@ async function backUp({ client: { quire, process } }: MqttScenario, to = destina
     mock.method(systemRandom, "uuid", () => process.random.uuid()),
   ];
   try {
-    return (await createBackup(quire, to, { topics, full: false, signal })).manifest;
+    return (await createBackup(quire, to, { topics, full: false, stateKinds, signal })).manifest;
   } finally {
     for (const each of mocks) each.mock.restore();
   }
 }
 
 async function restore(quire: Quire, timeMs: number, given: Partial<RestoreChoices> = {}, from = destination): Promise<string> {
-  const choices = { topics: [], renames: new Map(), replicasMax: undefined, groups: true, access: false, ...given };
+  const choices = { topics: [], renames: new Map(), stateKinds, replicasMax: undefined, groups: true, access: false, ...given };
   const plan = await planRestore(quire, from, await pointAt(from, timeMs), choices);
   const lines = [planText(plan, undefined)];
   await runRestore(quire, from, plan, { signal, onWarning: (warning) => lines.push(warning) });
@@ -128,16 +132,16 @@ test("clients continue their exchanges after a restore that was interrupted, and
   MqttScenario.run(async (mqtt) => {
     const { quire } = mqtt.client;
     const calls = await quire.backupCalls();
-    const { restoreSessions } = calls.mqtt;
+    const { restoreSessions } = calls.of(MqttBackupCalls);
     assert.ok(coordinatorOf(SHARE) < coordinatorOf(WORKER));
     const failing: typeof restoreSessions = (request) =>
       request.coordinator === coordinatorOf(WORKER) ? Promise.reject(new Error("interrupted")) : restoreSessions(request);
-    Object.assign(calls.mqtt, { restoreSessions: failing });
+    Object.assign(calls.of(MqttBackupCalls), { restoreSessions: failing });
     quire.backupCalls = async () => calls;
     await assert.rejects(restore(quire, saved.first.timeMs), /interrupted/);
     await mqtt.scenario.failOver();
     await mqtt.scenario.sleep(5_000);
-    Object.assign(calls.mqtt, { restoreSessions });
+    Object.assign(calls.of(MqttBackupCalls), { restoreSessions });
     assert.doesNotMatch(await restore(quire, saved.first.timeMs), /Warning|lose/);
 
     assert.deepEqual((await quire.mqtt().mappings()).mappings, [{ filter: "sensors/#", topic: "sensors", partitions: 2 }]);
@@ -204,13 +208,13 @@ test("many pages of chosen topics survive a prune, are verified, and return", as
     await sender.publish("all", "hello");
     for (const n of [1, 2, 3]) await sender.publish(`large/${n}`, Buffer.alloc(300_000, "a"), RETAIN);
     assert.equal((await backUp(mqtt, to, ["jobs"])).mqtt, undefined);
-    const manifest = await backUp(mqtt, to, ["mqtt"]);
-    assert.deepEqual([manifest.mqtt?.coordinators[0]?.files.length, manifest.mqtt?.topics[0]?.retained[0]?.files.length], [2, 2]);
+    const part = mqttIn(await backUp(mqtt, to, ["mqtt"]));
+    assert.deepEqual([part?.coordinators[0]?.files.length, part?.topics[0]?.retained[0]?.files.length], [2, 2]);
     assert.equal((await backUp(mqtt, to, ["mqtt"])).writtenBytes, 0);
   });
   const { kept } = await pruneBackups(to, { count: 1, afterMs: Number.POSITIVE_INFINITY }, { dryRun: false });
   await MqttScenario.run(async (mqtt) => {
-    const calls = (await mqtt.client.quire.backupCalls()).mqtt;
+    const calls = (await mqtt.client.quire.backupCalls()).of(MqttBackupCalls);
     await assert.rejects(calls.stageSessions({ origin: "a", page: '[["session"]]' }), { reason: "INVALID_FIELD" });
     await assert.rejects(calls.restoreRetained({ topic: "mqtt", records: Buffer.of(10, 255) }), { reason: "CORRUPT_BATCH" });
     await restore(mqtt.client.quire, Number.POSITIVE_INFINITY, {}, to);
@@ -243,7 +247,7 @@ test("a user who may not list the mappings gets the records and a warning", asyn
   const quire = await cluster.connect();
   await quire.mqtt().map("a/#", "mqtt");
   t.mock.method(Object.getPrototypeOf(quire.mqtt()), "mappings", () => Promise.reject(new QuireError("PERMISSION_DENIED", "denied")));
-  const { manifest, warnings } = await createBackup(quire, new Destination(new MemoryStore()), { topics: ["mqtt"], full: false, signal });
+  const { manifest, warnings } = await createBackup(quire, new Destination(new MemoryStore()), { topics: ["mqtt"], full: false, stateKinds, signal });
   assert.deepEqual([manifest.topics.length, manifest.mqtt], [1, undefined]);
   assert.match(warnings.join(), /sessions are not saved, because the user may not describe the cluster/);
 });
@@ -282,8 +286,8 @@ test("a session in a backup of release 0.3.0 gets the retained messages that wer
     await mqtt.broker(2).routing?.mqtt.retained.awaitMoves();
     const after = await backUp(mqtt, own);
     // That release has saved each scan as it was, whatever the mappings had become.
-    const { hasCurrentScans: _, ...state } = after.mqtt ?? assert.fail();
-    await own.commit({ ...after, mqtt: { ...state, coordinators: before.mqtt?.coordinators ?? [] } });
+    const { hasCurrentScans: _, ...state } = mqttIn(after) ?? assert.fail();
+    await own.commit({ ...after, mqtt: { ...state, coordinators: mqttIn(before)?.coordinators ?? [] } }, { needsLevel10: false });
   });
   await MqttScenario.run(async (mqtt) => {
     assert.match(await restore(mqtt.client.quire, Number.POSITIVE_INFINITY, {}, own), /may get them more than once/);

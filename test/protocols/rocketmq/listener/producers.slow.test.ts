@@ -3,6 +3,7 @@ import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { credentials } from "@grpc/grpc-js";
 import { partitionOfKey } from "../../../../src/base/algorithms/murmur2.js";
+import { stateKinds } from "../../../../src/installed/state-kinds.js";
 import { AddressScheme, Encoding, type Init, protoTimeOf, type SystemProperties } from "../../../../src/protocols/rocketmq/listener/messages.js";
 import { createBackup } from "../../../../src/tools/backup/create-backup.js";
 import { Destination } from "../../../../src/tools/backup/destination.js";
@@ -135,18 +136,18 @@ test("a recalled message reaches no present or later group, after restarts, in a
   const [entry, other] = await send(...["recalled", "other", "kept"].map((id) => message("timers", id, inAnHour())));
   assert.deepEqual(await work("timers", "Present"), []);
   const destination = new Destination(new MemoryStore());
-  await createBackup(quire, destination, { topics, full: false, signal });
+  await createBackup(quire, destination, { topics, full: false, stateKinds, signal });
   for (const nodeId of [1, 2, 3]) {
     cluster.kill(nodeId);
     assert.equal((await recall("timers", entry?.recallHandle, (nodeId % 3) + 1)).messageId, "recalled");
     cluster.restart(nodeId);
   }
 
-  await createBackup(quire, destination, { topics, full: false, signal });
-  const choices = { topics, renames: new Map([["timers", "restored"]]), replicasMax: 1, groups: true, access: false };
+  await createBackup(quire, destination, { topics, full: false, stateKinds, signal });
+  const choices = { topics, renames: new Map([["timers", "restored"]]), stateKinds, replicasMax: 1, groups: true, access: false };
   await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices), { signal });
   const mirror = new Mirror({
-    source: quireSource({ source: quire, target: quire }),
+    source: quireSource({ source: quire, target: quire, stateKinds }),
     target: quire,
     choice: topicChoice({ topics, exclude: [], groups: ["*"], prefix: "copy." }),
     followsSettings: true,

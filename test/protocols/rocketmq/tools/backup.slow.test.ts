@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { KIB, MIB } from "../../../../src/base/limits.js";
+import { stateKinds } from "../../../../src/installed/state-kinds.js";
+import { HalfBackupCalls } from "../../../../src/protocols/rocketmq/client/half-backup-calls.js";
 import { createBackup } from "../../../../src/tools/backup/create-backup.js";
 import { Destination } from "../../../../src/tools/backup/destination.js";
 import { filesOf } from "../../../../src/tools/backup/manifest.js";
@@ -23,17 +25,18 @@ async function setUp(context: TestContext, brokers = 1) {
   context.mock.method(quire, "backupCalls", async () => calls);
   /** Runs `meanwhile` between the capture and the first export of half messages. */
   const backUp = async (meanwhile?: () => Promise<unknown>) => {
-    const original = calls.exportHalfMessages.bind(calls);
+    const halfCalls = calls.of(HalfBackupCalls);
+    const original = halfCalls.exportHalfMessages.bind(halfCalls);
     async function* delayed(...given: Parameters<typeof original>) {
       await meanwhile?.();
       yield* original(...given);
     }
-    context.mock.method(calls, "exportHalfMessages", delayed, { times: 1 });
-    return (await createBackup(quire, destination, { topics: ["orders"], full: false, signal })).manifest;
+    context.mock.method(halfCalls, "exportHalfMessages", delayed, { times: 1 });
+    return (await createBackup(quire, destination, { topics: ["orders"], full: false, stateKinds, signal })).manifest;
   };
   /** Returns a function that repeats the restore. */
   const restore = async (timeMs = Number.POSITIVE_INFINITY) => {
-    const choices = { topics: [], renames: new Map([["orders", "restored"]]), replicasMax: 1, groups: true, access: false };
+    const choices = { topics: [], renames: new Map([["orders", "restored"]]), stateKinds, replicasMax: 1, groups: true, access: false };
     const plan = await planRestore(quire, destination, await pointAt(destination, timeMs), choices);
     await runRestore(quire, destination, plan, { signal });
     return () => runRestore(quire, destination, { ...plan, topics: plan.topics.map((topic) => ({ ...topic, action: "continue" })) }, { signal });

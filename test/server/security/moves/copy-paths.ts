@@ -1,6 +1,8 @@
 /** The paths on which a tool copies content out of a cluster, or into it. */
+
 import assert from "node:assert/strict";
 import type { Quire } from "../../../../src/client/index.js";
+import { stateKinds } from "../../../../src/installed/state-kinds.js";
 import { createBackup } from "../../../../src/tools/backup/create-backup.js";
 import { Destination } from "../../../../src/tools/backup/destination.js";
 import { planRestore } from "../../../../src/tools/backup/restore-plan.js";
@@ -20,10 +22,10 @@ const { signal } = new AbortController();
 /** The name of the topic `from` in the target. */
 const COPY = "copy.from";
 
-const backUp = (quire: Quire, destination: Destination) => createBackup(quire, destination, { topics: ["from"], full: false, signal });
+const backUp = (quire: Quire, destination: Destination) => createBackup(quire, destination, { topics: ["from"], full: false, stateKinds, signal });
 
 async function restore(quire: Quire, destination: Destination): Promise<void> {
-  const choices = { topics: ["from"], renames: new Map([["from", COPY]]), replicasMax: 1, groups: true, access: false };
+  const choices = { topics: ["from"], renames: new Map([["from", COPY]]), stateKinds, replicasMax: 1, groups: true, access: false };
   await runRestore(quire, destination, await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices), { signal });
 }
 
@@ -36,7 +38,7 @@ async function hasCopy(quire: Quire): Promise<boolean> {
 /** Starts a mirror of the topic `from`, which keeps running. */
 export async function startMirror({ defer, settle }: Stage, sides: { source: Quire; target: Quire }, tell = (_line: string): void => {}): Promise<Mirror> {
   const mirror = new Mirror({
-    source: quireSource(sides),
+    source: quireSource({ ...sides, stateKinds }),
     target: sides.target,
     choice: topicChoice({ topics: ["from"], exclude: [], groups: ["*"], prefix: "copy." }),
     followsSettings: true,
@@ -107,7 +109,7 @@ export const copyPaths: Readonly<Record<string, Path>> = {
     setUp: ["describe topic *", "describe cluster"],
     async open({ admin, shop }) {
       await admin.from.schedule("s", SECRET, { everyMs: 3_600_000 });
-      return { arrived: async () => exportText(await exportCluster(shop.quire)).includes(SECRET) };
+      return { arrived: async () => exportText(await exportCluster(shop.quire, stateKinds)).includes(SECRET) };
     },
   },
 };

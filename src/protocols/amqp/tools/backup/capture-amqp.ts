@@ -1,24 +1,18 @@
 /** Reads the AMQP objects for a backup. A queue and its bindings are kept with its topic, so that choosing topics also chooses queues. */
+
 import { authorshipIn } from "../../../../base/access/authors.js";
 import { groupBy } from "../../../../base/algorithms/group-by.js";
 import { AMQP_LEVEL } from "../../../../base/feature-level.js";
-import type { Quire } from "../../../../client/index.js";
+import type { CapturedPart, PartRun } from "../../../../tools/backup/backup-part.js";
 import type { CapturedTopic } from "../../../../tools/backup/capture.js";
-import type { AmqpBackup, AmqpQueueBackup } from "../../../../tools/backup/manifest.js";
+import type { TopicBackup } from "../../../../tools/backup/manifest.js";
 import { keyOfName } from "../../model/descriptions.js";
 import { pack } from "../../model/packed.js";
+import { type AmqpBackup, type AmqpQueueBackup, hasFormerTtls, isOfClient, savedRoutes } from "./saved-amqp.js";
 
-export interface CapturedAmqp {
-  /** Undefined if the cluster has only the built-in objects. */
-  readonly objects: AmqpBackup | undefined;
-  /** By the name of their topic. */
-  readonly queues: ReadonlyMap<string, readonly AmqpQueueBackup[]>;
-  readonly warnings: readonly string[];
-}
-
-/** @param isWhole false for a backup of chosen topics, which has only the virtual hosts of their queues */
-export async function captureAmqp(quire: Quire, topics: readonly CapturedTopic[], isWhole: boolean): Promise<CapturedAmqp> {
-  if ((await quire.backupCalls()).featureLevel < AMQP_LEVEL) return { objects: undefined, queues: new Map(), warnings: [] };
+/** A backup of chosen topics has only the virtual hosts of their queues. */
+export async function captureAmqp({ quire, calls, isWhole }: PartRun, topics: readonly CapturedTopic[]): Promise<CapturedPart | undefined> {
+  if (calls.featureLevel < AMQP_LEVEL) return undefined;
   const lists = await quire.amqp().storedObjects({ withAuthors: true });
   const bindings = groupBy(lists.binding, ({ vhost, destination: name, destinationType }) => (destinationType === "queue" ? keyOfName({ vhost, name }) : ""));
   const byTopic = groupBy(lists.queue, ({ topic }) => topic);
@@ -59,5 +53,11 @@ export async function captureAmqp(quire: Quire, topics: readonly CapturedTopic[]
   const isEmpty =
     queues.size + defaultQueueTypes.length + objects.policies.length + objects.exchanges.length + objects.bindings.length === 0 &&
     objects.vhosts.every((name) => name === "/");
-  return { objects: isEmpty ? undefined : objects, queues, warnings };
+  const all = [...queues.values()].flat();
+  const withQueues = (topic: TopicBackup): TopicBackup => (queues.has(topic.name) ? { ...topic, amqpQueues: queues.get(topic.name) } : topic);
+  return {
+    addTo: (manifest) => (isEmpty ? manifest : { ...manifest, topics: manifest.topics.map(withQueues), amqp: objects }),
+    needsLevel10: defaultQueueTypes.length + savedRoutes(objects, all).length > 0 || all.some((queue) => hasFormerTtls(queue) || isOfClient(queue)),
+    warnings,
+  };
 }

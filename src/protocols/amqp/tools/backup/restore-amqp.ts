@@ -1,15 +1,16 @@
 /** Plans and restores the AMQP objects. Objects that the cluster has already stay unchanged. */
+
 import type { WithAuthorship } from "../../../../base/access/authors.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { Quire } from "../../../../client/index.js";
 import { forEachLimited } from "../../../../tools/backup/for-each-limited.js";
-import type { AmqpBackup, AmqpQueueBackup } from "../../../../tools/backup/manifest.js";
 import { type AuthorsPlan, keptAuthors } from "../../../../tools/backup/plan-authors.js";
 import { type AmqpObject, isBuiltIn, keyOfName } from "../../model/descriptions.js";
 import { unpack } from "../../model/packed.js";
 import { POLICY_KEYS, targetsOf } from "../../model/policy-definition.js";
 import { queueRulesOf, queueTypeOf } from "../../model/queue-rules.js";
 import type { AmqpName, PolicySpec } from "../../model/topology.js";
+import type { AmqpBackup, AmqpQueueBackup } from "./saved-amqp.js";
 
 export interface PlannedQueue extends AmqpQueueBackup {
   readonly topic: string;

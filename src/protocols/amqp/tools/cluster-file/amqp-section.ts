@@ -5,7 +5,7 @@ import { AMQP_LEVEL, AMQP_RULES_LEVEL } from "../../../../base/feature-level.js"
 import { ifGiven } from "../../../../base/if-given.js";
 import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.js";
 import { anyJson, choice, count, differencesOf, flag, record, table, text, type ValueOf } from "../../../../tools/cluster-file/format/shapes.js";
-import { amqpObjects, queueGroups } from "../../../../tools/cluster-file/sections/queue-groups.js";
+import { queueGroups } from "../../../../tools/cluster-file/sections/queue-groups.js";
 import { type Cluster, type Comparison, may, refuseSetting, type Section } from "../../../../tools/cluster-file/sections/section.js";
 import { topicLabel, topics } from "../../../../tools/cluster-file/sections/topics.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
@@ -21,6 +21,7 @@ import { jsonOfTable, tableOfJson } from "../../model/table-json.js";
 import { type AmqpName, type BindingSpec, EXCHANGE_TYPES, type ExchangeSpec, type PolicySpec, QUEUE_TYPES } from "../../model/topology.js";
 import { checkPolicyPattern, revised } from "../../state/policy-table.js";
 import { topicNamesFor } from "../../state/queue-topic.js";
+import { amqpObjects } from "./amqp-objects.js";
 import { hasLimits, policyLosses } from "./policy-losses.js";
 
 type Named = { readonly vhost?: string; readonly name: string };
@@ -173,15 +174,6 @@ const queueShape = record(
 type Queue = ValueOf<typeof queueShape>;
 type FoundQueue = Queue & Pick<AmqpQueuePlace, "topic" | "group" | "ownsTopic"> & { readonly hasDefaultType: boolean };
 
-/** Returns the name of the topic that a new queue gets, if that name is free. */
-export const ownTopicOf = (queue: Queue): string => topicNamesFor(at(queue), { mayNameTopic: true, topicId: "" })[0] ?? "";
-
-/** Returns the label of the topic or queue group that the cluster deletes together with a queue. */
-export function storageOf({ topic = "", group, ownsTopic }: FoundQueue): string | undefined {
-  if (ownsTopic) return topicLabel(topic);
-  return group === undefined ? undefined : queueGroups.label({ name: group, topic });
-}
-
 export const amqpQueues: Section<Queue, FoundQueue> = {
   key: "amqpQueues",
   description: "AMQP queues and streams, without the temporary ones.",
@@ -219,6 +211,16 @@ export const amqpQueues: Section<Queue, FoundQueue> = {
     const { topic = adoptedTopicOf(tableOfJson(queue.arguments ?? {})), group } = queue.attach ?? {};
     if (topic === undefined) return hostOf(queue);
     return [...hostOf(queue), topicLabel(topic), ...(group === undefined ? [] : [queueGroups.label({ name: group, topic })])];
+  },
+  // The topic gets this name if it is free.
+  createsWith: (queue) => topicLabel(topicNamesFor(at(queue), { mayNameTopic: true, topicId: "" })[0] ?? ""),
+  deletesWith({ topic = "", group, ownsTopic }) {
+    if (ownsTopic) return topicLabel(topic);
+    return group === undefined ? undefined : queueGroups.label({ name: group, topic });
+  },
+  async attachedGroups({ once }) {
+    const attached = (await once(amqpObjects)).queue.filter((queue) => !queue.ownsTopic && !adoptedTopicOf(queue.arguments));
+    return attached.flatMap(({ topic = "", group }) => (group === undefined ? [] : queueGroups.label({ name: group, topic })));
   },
   async set(comparison, planning) {
     refuseChange(comparison);

@@ -1,12 +1,12 @@
 import { ruleNameOfVhost } from "../../../../base/access/scoped-rule-names.js";
 import { plural } from "../../../../base/text/format.js";
 import { inlineYaml } from "../../../../tools/cluster-file/format/inline-yaml.js";
-import { amqpObjects } from "../../../../tools/cluster-file/sections/queue-groups.js";
 import { type Cluster, may } from "../../../../tools/cluster-file/sections/section.js";
 import type { FieldTable } from "../../model/field-table.js";
 import { queueRulesOf } from "../../model/queue-rules.js";
 import type { AmqpName, QueueRules } from "../../model/topology.js";
 import { PolicyTable, revised } from "../../state/policy-table.js";
+import { amqpObjects } from "./amqp-objects.js";
 
 const LIMITS = ["messageTtlMs", "expiresMs", "lengthMax", "lengthBytesMax", "deliveryLimit", "ageMsMax"] as const;
 

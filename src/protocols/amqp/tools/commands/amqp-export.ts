@@ -2,8 +2,9 @@ import { command } from "../../../../cli/command-line/command.js";
 import { connectionOptions, withQuire } from "../../../../cli/options/connection.js";
 import { jsonOption } from "../../../../cli/options/shared-options.js";
 import { printJson, printMessage } from "../../../../cli/output/print.js";
-import { suspendedIn } from "../../../../client/backup/authored-routes.js";
-import { accessOf, findLeftOut } from "../../../../client/backup/left-out.js";
+import { suspendedIn } from "../../../../tools/state-kinds/authored-routes.js";
+import { accessOf, findLeftOut } from "../../../../tools/state-kinds/searches.js";
+import { amqpRoutes } from "../authored-routes.js";
 import { anyVhostOption } from "./amqp-options.js";
 
 export const amqpExportCommand = command({
@@ -16,7 +17,7 @@ export const amqpExportCommand = command({
       printJson(await quire.amqp().exportDefinitions({ vhost: args.vhost }));
       const leftOut = await findLeftOut({ "users, rules and quotas": () => accessOf(quire) });
       if (leftOut.length > 0) printMessage(`quire: the definitions leave out ${leftOut.join("; ")}. quire export has them`);
-      const list = () => quire.amqp().storedObjects({ vhost: args.vhost, withAuthors: true });
+      const list = async () => amqpRoutes(await quire.amqp().storedObjects({ vhost: args.vhost, withAuthors: true }));
       for (const text of await findLeftOut({ "authors of routes": () => suspendedIn(quire, list) })) printMessage(`quire: the definitions leave out ${text}`);
     }),
 });

@@ -1,7 +1,7 @@
 import { QuireError } from "../../../../base/errors.js";
 import { namedThings } from "../../../../base/text/named-things.js";
-import { findLeftOut } from "../../../../client/backup/left-out.js";
 import type { TopicChoice } from "../../../../tools/mirror/topic-choice.js";
+import { findLeftOut } from "../../../../tools/state-kinds/searches.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import { DescribeAclsClient } from "../wire-client/generated/describe-acls.js";
 import { DescribeClientQuotasClient } from "../wire-client/generated/describe-client-quotas.js";

@@ -1,28 +1,28 @@
 /** Saves MQTT's mappings, retained messages and sessions. They are progress, so this precedes the capture of the partitions. */
+
 import { QuireError } from "../../../../base/errors.js";
 import { EXACT_COPIES_LEVEL } from "../../../../base/feature-level.js";
 import { KIB } from "../../../../base/limits.js";
 import { MQTT_PARTITIONS } from "../../../../base/topics/coordinator-topic.js";
-import type { BackupCalls, BackupPartition } from "../../../../client/backup/backup-calls.js";
-import type { Quire } from "../../../../client/index.js";
+import type { BackupPartition } from "../../../../client/backup/backup-calls.js";
+import type { PartRun } from "../../../../tools/backup/backup-part.js";
 import { placesOf } from "../../../../tools/backup/capture.js";
 import { forEachLimited } from "../../../../tools/backup/for-each-limited.js";
-import { type CoordinatorBackup, type MqttBackup, mqttKey, type RetainedBackup, type SavedFile } from "../../../../tools/backup/manifest.js";
-import type { CopyRun } from "../../../../tools/backup/partition-copy.js";
+import { mqttKey, type SavedFile } from "../../../../tools/backup/manifest.js";
 import { saveFile } from "../../../../tools/backup/save-file.js";
-
-type Run = CopyRun & { readonly calls: BackupCalls };
+import { MqttBackupCalls } from "../../client/mqtt-backup-calls.js";
+import type { CoordinatorBackup, MqttBackup, RetainedBackup } from "./saved-mqtt.js";
 
 const FILE_BYTES = 512 * KIB;
 const EXPORTS_AT_ONCE = 4;
 const EXPORTS_MAX = 5;
 
 /** Returns undefined if no wanted topic holds MQTT messages. */
-export async function captureMqtt(quire: Quire, run: Run, isWanted: (topic: string) => boolean): Promise<MqttBackup | undefined> {
-  const { version, topics: all } = await run.calls.mqtt.sources();
-  const sources = all.filter(({ topic }) => isWanted(topic));
+export async function captureMqtt(run: PartRun): Promise<MqttBackup | undefined> {
+  const { version, topics: all } = await run.calls.of(MqttBackupCalls).sources();
+  const sources = all.filter(({ topic }) => run.isWanted(topic));
   if (sources.length === 0) return undefined;
-  const table = await quire.mqtt().mappings().catch(undefinedIfDenied);
+  const table = await run.quire.mqtt().mappings().catch(undefinedIfDenied);
   if (table === undefined)
     return void run.warnings.add("MQTT's mappings, retained messages and sessions are not saved, because the user may not describe the cluster");
   const topics = new Map(sources.map(({ topicId, firstOffsets }) => [topicId, { topicId, firstOffsets, retained: [] as RetainedBackup[] }]));
@@ -41,14 +41,16 @@ function undefinedIfDenied(thrown: unknown): undefined {
   if (!(thrown instanceof QuireError && thrown.reason === "PERMISSION_DENIED")) throw thrown;
 }
 
-async function saveRetained(run: Run, place: BackupPartition): Promise<RetainedBackup> {
+async function saveRetained(run: PartRun, place: BackupPartition): Promise<RetainedBackup> {
   const [before] = (await run.calls.capture([place])).partitions;
   const files: SavedFile[] = [];
   const parts: Buffer[] = [];
   let [messages, bytes] = [0, 0];
   for (let after: string | undefined = ""; after !== undefined; ) {
     run.signal.throwIfAborted();
-    const { records, recordCount, hasMore, next } = await run.calls.mqtt.exportRetained({ topic: place.topic, partition: place.partition, after });
+    const { records, recordCount, hasMore, next } = await run.calls
+      .of(MqttBackupCalls)
+      .exportRetained({ topic: place.topic, partition: place.partition, after });
     after = hasMore ? next : undefined;
     parts.push(records);
     messages += recordCount;
@@ -60,12 +62,12 @@ async function saveRetained(run: Run, place: BackupPartition): Promise<RetainedB
   return { offset: before?.open[0]?.from ?? before?.endOffset ?? 0, messages, files };
 }
 
-async function saveSessions(run: Run, coordinator: number, attempt = 1): Promise<CoordinatorBackup> {
+async function saveSessions(run: PartRun, coordinator: number, attempt = 1): Promise<CoordinatorBackup> {
   const files: SavedFile[] = [];
   try {
     for (let pageToken = ""; ; ) {
       run.signal.throwIfAborted();
-      const { page, nextPageToken, sessions, topicIds } = await run.calls.mqtt.exportSessions({ coordinator, pageToken });
+      const { page, nextPageToken, sessions, topicIds } = await run.calls.of(MqttBackupCalls).exportSessions({ coordinator, pageToken });
       if (page !== "") files.push(await saveFile(run, mqttKey, Buffer.from(page)));
       if (nextPageToken === "") return { sessions, topicIds: files.length > 0 ? topicIds : [], files };
       pageToken = nextPageToken;

@@ -1,11 +1,13 @@
 /** Decides what a restore does with MQTT's mappings, retained messages and sessions. It never replaces those of the cluster. */
+
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import type { Quire } from "../../../../client/index.js";
 import { sha256 } from "../../../../tools/backup/document.js";
-import type { CoordinatorBackup, MqttBackup, MqttTopicBackup } from "../../../../tools/backup/manifest.js";
 import { Milestone } from "../../../../tools/backup/milestones.js";
 import type { TopicPoint } from "../../../../tools/backup/restore-point.js";
+import { MqttBackupCalls } from "../../client/mqtt-backup-calls.js";
 import { DEFAULT_MQTT_TOPIC, type Mapping, type MappingTable } from "../../model/mapping.js";
+import type { CoordinatorBackup, MqttBackup, MqttTopicBackup } from "./saved-mqtt.js";
 
 /** The parts of a `PlannedTopic` that matter here. */
 export interface MqttTarget {
@@ -41,7 +43,7 @@ export async function sessionOrigin(quire: Quire, topics: readonly MqttTarget[])
 }
 
 export async function planMqtt(quire: Quire, saved: MqttBackup, targets: readonly MqttTarget[]): Promise<MqttPlan> {
-  const { topics: sources, coordinators: uses } = await (await quire.backupCalls()).mqtt.sources({ withCoordinators: true });
+  const { topics: sources, coordinators: uses } = await (await quire.backupCalls()).of(MqttBackupCalls).sources({ withCoordinators: true });
   const isMapped = (name: string): boolean => sources.some(({ topic }) => topic === name) || (name === DEFAULT_MQTT_TOPIC && uses.length > 0);
   const warnings = targets
     .filter(({ name, action }) => action !== "continue" && isMapped(name))

@@ -6,7 +6,7 @@ import type { Destination } from "../../../../tools/backup/destination.js";
 import { forEachLimited } from "../../../../tools/backup/for-each-limited.js";
 import { chainName, mqttKey, type SavedFile } from "../../../../tools/backup/manifest.js";
 import { addMilestone, Milestone } from "../../../../tools/backup/milestones.js";
-import type { MqttBackupCalls } from "../../client/mqtt-backup-calls.js";
+import { MqttBackupCalls } from "../../client/mqtt-backup-calls.js";
 import { type MqttPlan, sessionOrigin } from "./plan-mqtt.js";
 import { retainedCuts } from "./retained-cuts.js";
 
@@ -24,7 +24,7 @@ export async function restoreMqtt(quire: Quire, destination: Destination, plan: 
     signal.throwIfAborted();
     return destination.content(mqttKey(file), file);
   };
-  const run = { calls: (await quire.backupCalls()).mqtt, signal, read };
+  const run = { calls: (await quire.backupCalls()).of(MqttBackupCalls), signal, read };
   const warnings: string[] = [];
   if (plan.table !== undefined) await quire.mqtt().setMappings(plan.table, { signal });
   for (const topic of plan.retained) {

@@ -1,5 +1,6 @@
-import { type CoordinatorBackup, chainName, type SavedFile } from "../../../../tools/backup/manifest.js";
+import { chainName, type SavedFile } from "../../../../tools/backup/manifest.js";
 import type { SavedRow } from "../../state/sessions/backup/saved-rows.js";
+import type { CoordinatorBackup } from "./saved-mqtt.js";
 
 /**
  * Finds the sessions that are still owed retained messages. They get the messages from some offset on through their backlogs instead. Returns the lowest such

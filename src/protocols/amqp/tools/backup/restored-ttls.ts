@@ -1,16 +1,23 @@
 /** Lets restored AMQP messages keep their TTLs. A restore gives every record a new time of arrival, so offsets must tell the periods of a queue apart. */
-import { unpack } from "../../protocols/amqp/model/packed.js";
-import { queueRulesOf } from "../../protocols/amqp/model/queue-rules.js";
-import { ttlPeriod, ttlPeriodsOf } from "../../protocols/amqp/model/queue-ttl.js";
-import type { FormerTtl } from "../../protocols/amqp/model/topology.js";
-import type { Destination } from "./destination.js";
-import { type AmqpQueueBackup, chainName, chunkKey } from "./manifest.js";
-import type { PartitionPoint, RestorePoint, TopicPoint } from "./restore-point.js";
+import type { RestoreTarget } from "../../../../tools/backup/backup-part.js";
+import type { Destination } from "../../../../tools/backup/destination.js";
+import { chainName, chunkKey } from "../../../../tools/backup/manifest.js";
+import type { PartitionPoint, TopicPoint } from "../../../../tools/backup/restore-point.js";
+import { unpack } from "../../model/packed.js";
+import { queueRulesOf } from "../../model/queue-rules.js";
+import { ttlPeriod, ttlPeriodsOf } from "../../model/queue-ttl.js";
+import type { FormerTtl } from "../../model/topology.js";
+import type { AmqpBackup, AmqpQueueBackup } from "./saved-amqp.js";
 
 /** Reads at most one chunk for each partition and change of the TTL. */
-export async function restoredTtls(destination: Destination, point: RestorePoint, topic: TopicPoint, queue: AmqpQueueBackup): Promise<FormerTtl[]> {
+export async function restoredTtls(
+  { destination, point }: RestoreTarget,
+  { policies }: AmqpBackup,
+  topic: TopicPoint,
+  queue: AmqpQueueBackup,
+): Promise<FormerTtl[]> {
   if (queue.group === undefined) return [];
-  const policy = point.amqp?.policies.find(({ vhost, name }) => vhost === queue.vhost && name === queue.policy);
+  const policy = policies.find(({ vhost, name }) => vhost === queue.vhost && name === queue.policy);
   // Below feature level 10, all messages have the present TTL.
   const periods = queue.ttls ?? ttlPeriodsOf(queueRulesOf(unpack(queue).arguments, policy), point.timeMs);
   const restored: FormerTtl[] = [];

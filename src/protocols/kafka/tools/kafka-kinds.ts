@@ -1,0 +1,42 @@
+import { EXACT_COPIES_LEVEL, KAFKA_LEVEL } from "../../../base/feature-level.js";
+import { namedThings } from "../../../base/text/named-things.js";
+import type { StateKind } from "../../../tools/state-kinds/state-kind.js";
+
+const WITH_CONSUMER_GROUPS = { omitted: "", notNamedBecause: "the search for consumer groups includes Kafka's" };
+
+/** The engines copy the offsets themselves, because a backup must read them while commits pause. */
+const offsets: StateKind = {
+  name: "Kafka groups",
+  title: "offsets of [Kafka groups](#kafkas-groups)",
+  storedIn: { modules: ["kafka-groups"] },
+  backup: { copied: "" },
+  mirror: { copied: "like those of consumer groups" },
+  definition: WITH_CONSUMER_GROUPS,
+};
+
+const FROM_LEVEL = `from feature level ${EXACT_COPIES_LEVEL} on`;
+
+const offsetMetadata: StateKind = {
+  name: "metadata of Kafka offsets",
+  storedIn: { modules: ["kafka-groups"] },
+  backup: {
+    copied: FROM_LEVEL,
+    find({ manifest, featureLevel }) {
+      if (featureLevel >= EXACT_COPIES_LEVEL) return [];
+      const names = manifest.topics.flatMap(({ partitions }) => partitions.flatMap(({ kafkaGroups = [] }) => kafkaGroups.map(({ group }) => group)));
+      return namedThings(names, "Kafka group", `below feature level ${EXACT_COPIES_LEVEL}, any offset metadata of`);
+    },
+  },
+  mirror: {
+    copied: FROM_LEVEL,
+    async find({ source, featureLevel, hasGroup }) {
+      if (featureLevel >= EXACT_COPIES_LEVEL) return [];
+      const names = (await (await source.backupCalls()).kafkaGroups()).map(({ name }) => name).filter(hasGroup);
+      const [level, part] = featureLevel < KAFKA_LEVEL ? [KAFKA_LEVEL, "the offsets"] : [EXACT_COPIES_LEVEL, "any offset metadata"];
+      return namedThings(names, "Kafka group", `below feature level ${level}, ${part} of`);
+    },
+  },
+  definition: WITH_CONSUMER_GROUPS,
+};
+
+export const kafkaKinds: readonly StateKind[] = [offsets, offsetMetadata];

@@ -1,0 +1,56 @@
+import { sumOf } from "../../../../base/algorithms/sum-of.js";
+import { MQTT_LEVEL } from "../../../../base/feature-level.js";
+import { plural } from "../../../../base/text/format.js";
+import type { BackupPart, PartReport } from "../../../../tools/backup/backup-part.js";
+import { mqttKey } from "../../../../tools/backup/manifest.js";
+import type { RestorePoint } from "../../../../tools/backup/restore-point.js";
+import { captureMqtt } from "./capture-mqtt.js";
+import { hasMqtt, planMqtt } from "./plan-mqtt.js";
+import { restoreMqtt } from "./restore-mqtt.js";
+import { type CoordinatorBackup, type MqttBackup, type MqttTopicBackup, mqttIn } from "./saved-mqtt.js";
+
+export const mqttPart: BackupPart = {
+  field: "mqtt",
+  phase: "before-offsets",
+  async capture(run) {
+    const mqtt = await captureMqtt(run);
+    if (mqtt === undefined) return undefined;
+    return {
+      addTo: (manifest) => ({ ...manifest, mqtt }),
+      // A change of the mappings moves retained messages, perhaps into a partition that was already read.
+      changedSince: async () => (mqtt.version === (await run.quire.mqtt().mappings()).version ? undefined : "the MQTT mappings"),
+    };
+  },
+  summary(manifest) {
+    const saved = mqttIn(manifest);
+    return saved && reportOf(saved.mappings.length, saved.topics, saved.coordinators);
+  },
+  async plan({ quire, destination, point, topics, choices, checkFile, checkLevel }) {
+    const saved = savedAt(point);
+    if (saved === undefined || !hasMqtt(saved, topics)) return { leftOut: [] };
+    if (!choices.groups) return { leftOut: ["MQTT's mappings, retained messages and sessions"] };
+    await checkLevel(MQTT_LEVEL, "the backup has the state of MQTT, which needs");
+    const plan = await planMqtt(quire, saved, topics);
+    const [coordinators, { warnings }] = [[...plan.coordinators.values()], plan];
+    for (const { files } of [...plan.retained.flatMap(({ retained }) => retained), ...coordinators]) for (const file of files) checkFile(mqttKey(file), file);
+    const { facts, lines } = reportOf(plan.table?.mappings.length ?? 0, plan.retained, coordinators);
+    return {
+      leftOut: [],
+      report: { facts: { ...facts, warnings }, lines, warnings },
+      restore: { stage: "progress", run: (signal) => restoreMqtt(quire, destination, plan, signal) },
+    };
+  },
+};
+
+/** The sessions and retained messages of a later backup may be ahead of the time. The restored records then give the retained messages. */
+function savedAt({ manifests }: RestorePoint): MqttBackup | undefined {
+  const later = mqttIn(manifests.later);
+  return mqttIn(manifests.earlier) ?? (later && { ...later, topics: later.topics.map((topic) => ({ ...topic, retained: [] })), coordinators: [] });
+}
+
+function reportOf(mappings: number, topics: readonly MqttTopicBackup[], coordinators: readonly CoordinatorBackup[]): PartReport {
+  const retained = sumOf(topics, (topic) => sumOf(topic.retained, ({ messages }) => messages));
+  const sessions = sumOf(coordinators, (coordinator) => coordinator.sessions);
+  const line = `Of MQTT: ${plural(mappings, "mapping")}, ${plural(retained, "retained message")} and ${plural(sessions, "session")}.`;
+  return { facts: { mappings, retained, sessions }, lines: [line] };
+}

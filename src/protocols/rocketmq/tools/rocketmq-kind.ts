@@ -1,0 +1,20 @@
+import { ROCKETMQ_LEVEL } from "../../../base/feature-level.js";
+import { namedThings } from "../../../base/text/named-things.js";
+import type { Quire } from "../../../client/index.js";
+import type { StateKind } from "../../../tools/state-kinds/state-kind.js";
+import { halfMessagesPart } from "./half-messages-part.js";
+
+export const rocketmqKind: StateKind = {
+  name: "half messages",
+  title: "RocketMQ's undecided and dead [half messages](#half-messages)",
+  storedIn: { modules: ["half-messages"] },
+  backup: { copied: "but not the outcomes of decided ones", part: halfMessagesPart },
+  mirror: { omitted: "", find: ({ source, hasTopic }) => halfMessagesIn(source, hasTopic) },
+  definition: { omitted: "", find: ({ quire }) => halfMessagesIn(quire, () => true) },
+};
+
+async function halfMessagesIn(quire: Quire, hasTopic: (name: string) => boolean): Promise<string[]> {
+  if ((await quire.backupCalls()).featureLevel < ROCKETMQ_LEVEL) return [];
+  const topics = (await quire.halfMessages().count()).topics.map(({ topic }) => topic);
+  return namedThings(topics.filter(hasTopic), "topic", "the half messages of");
+}

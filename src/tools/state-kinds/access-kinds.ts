@@ -1,0 +1,69 @@
+/** The kinds of state that decide who may do what. */
+import { isDeepStrictEqual } from "node:util";
+import type { Quota } from "../../base/access/access.js";
+import { namedThings } from "../../base/text/named-things.js";
+import { quotas, rules, users } from "../cluster-file/sections/access.js";
+import { deadLetterRoutes, hiddenAuthors, suspendedIn } from "./authored-routes.js";
+import { accessOf } from "./searches.js";
+import type { RestoreView, StateKind } from "./state-kind.js";
+
+async function keptAccess({ quire: { security }, plan: { access: saved } }: RestoreView): Promise<string[]> {
+  if (saved === undefined) return [];
+  const nameOf = ({ user, clientId }: Quota): string => `${user} ${clientId}`;
+  const ownRoles = new Map((await security.users()).map(({ name, roles }) => [name, roles]));
+  const ownQuotas = new Map((await security.quotas()).map((quota) => [nameOf(quota), quota]));
+  const keptRoles = saved.users.flatMap(({ name, roles }) => (isDeepStrictEqual(new Set(ownRoles.get(name) ?? roles), new Set(roles)) ? [] : name));
+  const keptQuotas = saved.quotas.flatMap((quota) => (isDeepStrictEqual(ownQuotas.get(nameOf(quota)) ?? quota, quota) ? [] : nameOf(quota).trim()));
+  return [...namedThings(keptRoles, "user", "the roles of"), ...namedThings(keptQuotas, "quota")];
+}
+
+export const access: StateKind = {
+  name: "users, rules and quotas",
+  storedIn: { fields: ["access"] },
+  backup: {
+    copied: "unless you use `--topic`",
+    find: ({ quire, manifest }) => (manifest.access === undefined ? accessOf(quire) : []),
+    notChosen: ({ plan, choices }) =>
+      !(choices.access && choices.topics.length === 0) && Object.values(plan.point.access ?? {}).flat().length > 0 ? ["users, rules and quotas"] : [],
+    kept: keptAccess,
+  },
+  mirror: { omitted: "", find: ({ source, target }) => accessOf(source, target) },
+  definition: { copied: "", file: { position: 100, sections: [users, rules, quotas] } },
+};
+
+const namedSecrets = (names: readonly string[]): string[] => namedThings(names, "user", "the passwords and tokens of");
+
+export const secrets: StateKind = {
+  name: "secrets",
+  title: "**passwords, API tokens and access keys**",
+  storedIn: { fields: ["access"] },
+  backup: {
+    omitted: "`restore` lists the users who need new ones",
+    find: ({ manifest }) => namedSecrets(manifest.access?.users.flatMap(({ name, hasPassword, tokens }) => (hasPassword || tokens > 0 ? name : [])) ?? []),
+  },
+  mirror: { omitted: "", notNamedBecause: "their users are named" },
+  definition: {
+    omitted: "",
+    find: async ({ quire }) =>
+      namedSecrets((await quire.security.users()).flatMap(({ name, hasPassword, tokens }) => (hasPassword || tokens.length > 0 ? name : []))),
+  },
+};
+
+export const authors: StateKind = {
+  name: "authors of routes",
+  title: "the [authors of routes](#authors-of-routes)",
+  storedIn: { fields: ["queues"] },
+  backup: {
+    copied: "",
+    find: ({ quire, manifest }) =>
+      manifest.amqp !== undefined || manifest.topics.some(({ queues, schedules }) => queues.length + schedules.length > 0) ? hiddenAuthors(quire) : [],
+  },
+  mirror: {
+    omitted: "",
+    find: ({ source, hasTopic, hasGroup }) =>
+      suspendedIn(source, async () =>
+        deadLetterRoutes((await (await source.backupCalls()).queues()).filter(({ topic, group }) => hasTopic(topic) && hasGroup(group))),
+      ),
+  },
+  definition: { omitted: "", find: ({ quire, routes }) => suspendedIn(quire, routes) },
+};
