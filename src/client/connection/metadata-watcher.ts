@@ -7,6 +7,7 @@ import { isRefusal } from "../access/refusal.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import type { ClientPorts } from "../shared/client-ports.js";
 import { type Connections, closedError } from "./connections.js";
+import { LeaderSearch } from "./leader-search.js";
 import type { MetadataCache } from "./metadata-cache.js";
 import { MetadataStream } from "./metadata-stream.js";
 
@@ -18,8 +19,6 @@ const TOPICS_PER_REQUEST = 10_000;
  */
 const REQUEST_DELAY_MS = 20;
 const TOPICS_PER_DELAY_MS = 10;
-/** The factor by which the search for a leader slows down after all brokers were tried. */
-const SLOW_SEARCH_FACTOR = 10;
 /** The pause after a broker has refused the client. Brokers slow down the logins of a user and an address after failures, also those of other programs. */
 const REFUSED_PAUSE_MS = 5_000;
 
@@ -48,11 +47,11 @@ export class MetadataWatcher {
   /** The monotonic time at which the last stream with a snapshot has ended. Infinite while such a stream is open. */
   #answeredUntilMs = Number.NEGATIVE_INFINITY;
   #nextBroker: number;
-  /** The number of switches to another broker in the current search for a leader, and the monotonic time of the last switch. */
-  #leaderSearch = { steps: 0, atMs: Number.NEGATIVE_INFINITY };
+  readonly #leaderSearch: LeaderSearch;
 
   constructor(parts: MetadataWatcherParts) {
     this.#parts = parts;
+    this.#leaderSearch = new LeaderSearch(parts.options.stallMs);
     this.#nextBroker = parts.ports.random.below(parts.options.brokers.length);
     parts.closing.addEventListener("abort", () => this.#requestTimer?.cancel(), { once: true });
   }
@@ -143,13 +142,11 @@ export class MetadataWatcher {
    * with the former leader. It then seems healthy, but never learns of the next leader.
    */
   searchLeader(): void {
-    const { options, ports, addresses } = this.#parts;
+    const { ports, addresses } = this.#parts;
     const nowMs = ports.clock.monotonicMs();
     const brokers = addresses().length;
-    const { steps, atMs } = this.#leaderSearch;
-    const slowSearchMs = SLOW_SEARCH_FACTOR * options.stallMs;
-    if (this.#stream === undefined || brokers < 2 || nowMs - atMs < (steps < brokers ? options.stallMs : slowSearchMs)) return;
-    this.#leaderSearch = { steps: nowMs - atMs > 2 * slowSearchMs ? 1 : steps + 1, atMs: nowMs };
+    this.#leaderSearch.report(nowMs);
+    if (this.#stream === undefined || brokers < 2 || !this.#leaderSearch.takeSwitch(nowMs, brokers)) return;
     this.#stream.stop(new QuireError("LEADER_UNKNOWN", `broker at ${this.#stream.address} knows no leader that answers`));
   }
 
