@@ -37,7 +37,7 @@ export async function createTopic(edge: Edge, request: CreateTopicRequest, conte
 }
 
 function described({ view }: Edge, topic: TopicInfo): Init<TopicMessage> {
-  const owner = view.amqp.queuesOfTopic(topic.name).find(({ ownsTopic }) => ownsTopic);
+  const owner = view.queuesOfTopic(topic.name).find(({ ownsTopic }) => ownsTopic);
   return { ...topicMessage(routing.describeTopic(view, topic)), ...(owner && { amqpQueue: { vhost: owner.vhost, name: owner.name } }) };
 }
 

@@ -289,7 +289,7 @@ export class SubscribeStream implements BidiHandler<SubscribeRequest>, Subscript
     const { readableOffset, frames } = result;
     // After the first CaughtUp, a batch that ends at the readable offset also tells the client that it has read all records.
     if (result.nextOffset < readableOffset) subscription.isCaughtUpKnown = false;
-    const batches = this.#stream.context.forwarded ? batchesForBroker(this.#edge.view, subscription.at.topic, frames) : frames.map(fetchedBatch);
+    const batches = this.#stream.context.forwarded ? batchesForBroker(this.#edge.dataPlane, subscription.at.topic, frames) : frames.map(fetchedBatch);
     this.#write(
       { step: "batches", batches: { subscriptionId: subscription.id, batches: withGap(batches, result), highWatermark: readableOffset } },
       bytes + (frames.length + 1) * BATCH_HEADER_BYTES,

@@ -3,7 +3,6 @@ import { hasListeners } from "../base/cluster/listener-addresses.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../base/ids.js";
 import { Compactor } from "../core/broker/compaction/compactor.js";
 import type { LocalDataPlane } from "../core/broker/data-plane.js";
-import { installedModules } from "../core/broker/installed-modules.js";
 import { ModuleTicks } from "../core/broker/partition/module-ticks.js";
 import { RetentionJob } from "../core/broker/retention/retention-job.js";
 import { BrokerChanges } from "../core/cluster/broker-changes.js";
@@ -17,6 +16,7 @@ import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.
 import { ProducerNameExpiry } from "../core/cluster/producer-name-expiry.js";
 import { reportProducerUse } from "../core/links/report-producer-use.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
+import { installedModules } from "../installed/state.js";
 import type { Routing } from "../server/routing/routing.js";
 import { transferLeader } from "../server/routing/topics.js";
 import { hasShortLog } from "../server/statistics/has-short-log.js";
@@ -122,7 +122,7 @@ function createCompactor({ config, disk, ports, metrics, logger }: BrokerContext
     replicas: () => replicas.all(),
     view,
     queues: dataPlane.queues,
-    retained: dataPlane.retained,
+    parts: dataPlane.parts,
     pace: dataPlane.pace,
     records: recordCodec,
     hasRoom: (bytes) => disk.space.admits(bytes),

@@ -8,7 +8,6 @@ import type { LocalTiers } from "../core/broker/tiers/local-tiers.js";
 import type { TransactionRequest } from "../core/broker/transactions/transactions-port.js";
 import { metadataInitial } from "../core/cluster/formation/cluster-membership.js";
 import { LocalView } from "../core/cluster/local-view.js";
-import { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import { OwnLeaderships } from "../core/cluster/own-leaderships.js";
 import { LinkCalls } from "../core/links/link-calls.js";
 import { PeerStreams } from "../core/links/peer-streams.js";
@@ -40,6 +39,7 @@ import { addPartitionGauges } from "./partition-gauges.js";
 import { raiseDataFormat } from "./raise-data-format.js";
 import { recordCodec } from "./record-codec.js";
 import { type RunningProtocols, startProtocols } from "./running-protocols.js";
+import { createMetadata } from "./state-machines.js";
 import { addStatisticsGauges } from "./statistics-gauges.js";
 import { explainUnusable } from "./unusable-folder.js";
 
@@ -53,7 +53,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   const { clock } = ports;
   const hasRoomAt = (broker: NodeId): boolean => (broker === self.nodeId ? disk.space.room : network.diskRoomOf(broker)) === "enough";
 
-  const metadata = new MetadataMachine(membership.founding);
+  const metadata = createMetadata(membership.founding);
   const view = new LocalView({ self: self.nodeId, incarnation: self.incarnation, machine: metadata, clock });
   const network = createPeerNetwork(context, { view, metadata, replicas: () => replicas, onNote: (from, note) => linkCalls.received(from, note) });
   const linkCalls: LinkCalls<readonly TransactionRequest[], readonly Outcome[]> = new LinkCalls({
@@ -91,7 +91,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   });
   observer?.routed?.(routing);
   const statistics = createStatistics(context, { view, replicas, dataPlane, routing, tiers, protocols: () => protocols.all, clientServer: () => clientServer });
-  const protocols: RunningProtocols = startProtocols(context, { routing, replicas, statistics });
+  const protocols: RunningProtocols = startProtocols(context, { routing, replicas, leaderServices: dataPlane.services, statistics });
   const guards = createClientGuards(context, routing);
   const clientServer: PublicServer = createClientServer(context, { routing, tunnelStreams, controlPlane, protocols, statistics, ...guards });
   addPartitionGauges(metrics, { view, replicas });

@@ -7,8 +7,7 @@ import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.
 import type { ProducerUses } from "../core/cluster/producer-uses.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
 import { installedQueuePolicies } from "../installed/queue-policies.js";
-import { kafkaConfig } from "../protocols/kafka/model/kafka-settings.js";
-import { mqttConfig } from "../protocols/mqtt/model/mqtt-settings.js";
+import { installedModules } from "../installed/state.js";
 import type { BrokerContext } from "./broker-context.js";
 import { recordCodec } from "./record-codec.js";
 
@@ -34,7 +33,6 @@ export function createDataPlane({ config, disk, ports, metrics, logger }: Broker
     hasRoomAt,
     recordBytesMax: config.produce.recordBytesMax,
     batchBytesMax: config.produce.batchBytesMax,
-    strictMqttMessages: mqttConfig(config).strictMessages,
     inflightBytesMax: config.produce.inflightBytesMax,
     fetchWaitersMax: config.streams.perBrokerMax,
     producerEpoch: (producerId) => parts.producerUses.note(producerId)?.epoch,
@@ -49,10 +47,6 @@ export function createDataPlane({ config, disk, ports, metrics, logger }: Broker
     logger,
     metrics,
     settings: config,
-    kafkaGroupSettings: {
-      initialRebalanceDelayMs: kafkaConfig(config).initialRebalanceDelayMs,
-      offsetsRetentionMs: config.groups.expireMs,
-      sessionTimeoutMs: kafkaConfig(config).sessionTimeoutMs,
-    },
+    modules: installedModules,
   });
 }

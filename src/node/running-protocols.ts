@@ -30,6 +30,9 @@ export class RunningProtocols {
   }
 }
 
-export function startProtocols({ config, logger, metrics }: BrokerContext, parts: Pick<Host, "routing" | "replicas" | "statistics">): RunningProtocols {
+export function startProtocols(
+  { config, logger, metrics }: BrokerContext,
+  parts: Pick<Host, "routing" | "replicas" | "leaderServices" | "statistics">,
+): RunningProtocols {
   return new RunningProtocols(protocols, { ...parts, config, topicDefaults: topicDefaultsOf(config), release, records: recordCodec, logger, metrics });
 }

@@ -1,11 +1,16 @@
 import type { ReplicaSetId } from "../base/ids.js";
-import { installedModules } from "../core/broker/installed-modules.js";
 import { PartitionState } from "../core/broker/partition/partition-state.js";
-import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
+import type { FoundingRecord } from "../core/cluster/formation/cluster-membership.js";
+import { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import type { ReplicaManagerOptions } from "../core/replica/replica-manager.js";
 import { type ReplicaSetKind, replicaSetKind } from "../core/replica/replica-set-kind.js";
+import { installedModules, installedSections } from "../installed/state.js";
 
 type MachineFor = ReplicaManagerOptions["machineFor"];
+
+export const createMetadata = (founding: FoundingRecord): MetadataMachine => new MetadataMachine(founding, installedSections);
+
+export const createPartitionState = (historyOf?: PartitionState["historyOf"]): PartitionState => new PartitionState(installedModules, historyOf);
 
 /** Returns the function that gives each replica set its state machine and the policy for cutting its log. */
 export function stateMachines(metadata: MetadataMachine, historyOf?: PartitionState["historyOf"]): MachineFor {
@@ -13,7 +18,7 @@ export function stateMachines(metadata: MetadataMachine, historyOf?: PartitionSt
     // The cluster metadata always has the same state machine object, because many parts of the broker read from this object. When the replica opens, it
     // restores the state of the object.
     metadata: () => ({ machine: metadata, cutPolicy: "state" }),
-    partition: () => ({ machine: new PartitionState(installedModules, historyOf), cutPolicy: "records" }),
+    partition: () => ({ machine: createPartitionState(historyOf), cutPolicy: "records" }),
   };
   return (id: ReplicaSetId) => kinds[replicaSetKind(id)]();
 }

@@ -6,6 +6,7 @@ import type { Permission } from "../base/access/access.js";
 import type { Logger, Metrics } from "../base/ports.js";
 import type { RecordCodec } from "../core/broker/formats/record-codec.js";
 import type { ServedQueueCluster } from "../core/broker/queues/queues-port.js";
+import type { LeaderServices } from "../core/broker/leader-services.js";
 import type { TopicSettings } from "../core/cluster/view.js";
 import type { ReplicaManager } from "../core/replica/replica-ports.js";
 import type { Config } from "../server/config/settings.js";
@@ -31,6 +32,8 @@ export interface Host {
   readonly routing: Routing;
   readonly replicas: Pick<ReplicaManager, "get">;
   readonly records: RecordCodec;
+  /** For the parts that the protocol adds to `routing.dataPlane.parts`. */
+  readonly leaderServices: LeaderServices;
   readonly statistics: { readonly own: Pick<BrokerReporter, "latest">; readonly cluster: Statistics };
   readonly logger: Logger;
   readonly metrics: Metrics;

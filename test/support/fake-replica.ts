@@ -4,11 +4,11 @@ import { endOffsetOf, type Frame } from "../../src/base/records/frame.js";
 import type { RecordBatchHeader } from "../../src/base/records/record-batch.js";
 import { decodeTrimEntry } from "../../src/core/broker/formats/trim-entry.js";
 import { GroupOffsetTable } from "../../src/core/broker/group-offsets/group-offset-table.js";
-import { installedModules } from "../../src/core/broker/installed-modules.js";
 import { PartitionState } from "../../src/core/broker/partition/partition-state.js";
 import { ProducerTable } from "../../src/core/broker/producers/producer-table.js";
 import type { Configuration, Role } from "../../src/core/consensus/types.js";
 import { type Committed, EntryKind, type LeaderHint, type Placed, type Proposal, type Replica } from "../../src/core/replica/replica-ports.js";
+import { installedModules } from "../../src/installed/state.js";
 import { batchOf, headerOf } from "./batches.js";
 import { version1Frame } from "./frames.js";
 

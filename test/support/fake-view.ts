@@ -1,10 +1,10 @@
 import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import { type NodeId, nodeId, type ReplicaSetId, replicaId, replicaSetId, term } from "../../src/base/ids.js";
 import { MIB } from "../../src/base/limits.js";
+import { ProtocolSections } from "../../src/core/cluster/metadata/protocol-sections.js";
+import type { SectionKey } from "../../src/core/cluster/metadata/section-key.js";
 import type { BrokerInfo, ClusterView, PartitionInfo, PartitionLeader, TopicInfo, TopicPartition, ViewChange } from "../../src/core/cluster/view.js";
-import { AmqpObjects } from "../../src/protocols/amqp/state/amqp-objects.js";
-import { LocalAmqp } from "../../src/protocols/amqp/state/local-amqp.js";
-import { MQTT_UNUSED } from "../../src/protocols/mqtt/state/mappings/mqtt-info.js";
+import { installedSections } from "../../src/installed/state.js";
 import { FakeAccess } from "./fake-access.js";
 
 export const brokerAt = (id: number, address: string): BrokerInfo => ({
@@ -24,8 +24,7 @@ export class FakeView implements ClusterView {
   featureLevel = OLDEST_FEATURE_LEVEL;
   version = 1;
   readonly access = new FakeAccess();
-  mqtt = MQTT_UNUSED;
-  readonly amqp = new LocalAmqp({ state: { sections: { amqp: new AmqpObjects() } }, watch() {} });
+  readonly #protocols = new ProtocolSections(installedSections);
   readonly #brokers = new Map<number, BrokerInfo>();
   readonly #dead = new Set<number>();
   readonly #topics = new Map<string, TopicInfo>();
@@ -114,6 +113,18 @@ export class FakeView implements ClusterView {
     for (const watcher of [...this.watchers]) watcher({ all, topics: new Set(topics), leaders: new Set(leaders) });
   }
 
+  section<Section extends object>(key: SectionKey<Section>): Readonly<Section> {
+    return this.#protocols.get(key);
+  }
+  sectionVersion(): number {
+    return 0;
+  }
+  queuesOfTopic(): [] {
+    return [];
+  }
+  watchMetadata(): () => void {
+    return () => undefined;
+  }
   brokers(): readonly BrokerInfo[] {
     return [...this.#brokers.values()];
   }

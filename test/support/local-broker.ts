@@ -12,7 +12,7 @@ import { FakeGroupsView } from "./fake-groups-view.js";
 import { FakeReplica } from "./fake-replica.js";
 import { FakeView } from "./fake-view.js";
 import { noOperationsAdmin } from "./no-operations.js";
-import { noAmqpAdmin, noQueues, noQueuesAdmin } from "./no-queues.js";
+import { noQueues, noQueuesAdmin } from "./no-queues.js";
 import { wallTime } from "./wall-time.js";
 
 /** Records the calls of a controller. A test sets the answers. */
@@ -116,7 +116,6 @@ export function createLocalBroker(context: TestContext, { nodeId = 1, inflightBy
     transactions: dataPlane.transactions,
     queuesAdmin: { ...noQueuesAdmin, controllerTerm, confirmController: async () => void controllerTerm() },
     accessAdmin: view.access,
-    amqpAdmin: noAmqpAdmin,
     operationsAdmin: { ...noOperationsAdmin, newestGroupVersion },
     coordinator,
     clock,

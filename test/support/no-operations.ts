@@ -16,7 +16,7 @@ export const noOperationsAdmin: OperationsAdmin = {
   balanceNotes: refuse,
   changeBalanceNotes: refuse,
   newestGroupVersion: refuse,
-  changeMqtt: refuse,
+  changeSection: refuse,
   newestMetadataIndex: refuse,
   describeQuorum: refuse,
   appliedMetadataIndex: refuse,

@@ -1,12 +1,12 @@
 import { silentLogger } from "../../src/base/ports.js";
 import { systemRandom } from "../../src/base/system-ports.js";
-import type { LocalQueuesOptions } from "../../src/core/broker/queues/local-queues.js";
+import type { DataPlaneOptions } from "../../src/core/broker/data-plane.js";
 import type { QueueOptions } from "../../src/core/broker/queues/queue-services.js";
 import type { TransactionOptions } from "../../src/core/broker/transactions/transaction-services.js";
 import { Queues } from "../../src/core/cluster/metadata/queues.js";
 import type { QueuesAdmin } from "../../src/core/cluster/queue-info.js";
+import { installedModules } from "../../src/installed/state.js";
 import { recordCodec } from "../../src/node/record-codec.js";
-import type { AmqpAdmin } from "../../src/protocols/amqp/state/amqp-info.js";
 import type { OpenWorkChannel } from "../../src/server/routing/streams/work/work-channel.js";
 
 const none = new Queues();
@@ -15,7 +15,8 @@ const unused = (): never => {
 };
 
 /** The options of a data plane in a cluster without queue groups and transactions. */
-export const noQueues: Omit<QueueOptions, "view" | "clock" | "time" | "metrics"> & Pick<LocalQueuesOptions, "queuePolicies"> & TransactionOptions = {
+export const noQueues: Omit<QueueOptions, "view" | "clock" | "time" | "metrics"> & TransactionOptions & Pick<DataPlaneOptions, "modules" | "queuePolicies"> = {
+  modules: installedModules,
   isDeleted: () => false,
   askLeaders: () => [],
   queues: () => none,
@@ -27,8 +28,6 @@ export const noQueues: Omit<QueueOptions, "view" | "clock" | "time" | "metrics">
 };
 
 export const noQueuesAdmin: QueuesAdmin = { changeQueues: unused, controllerTerm: unused, confirmController: unused };
-
-export const noAmqpAdmin: AmqpAdmin = { changeAmqp: unused, newestAmqpVersion: unused };
 
 export const noWorkChannel: OpenWorkChannel = () => {
   throw new Error("this test has no queue groups");

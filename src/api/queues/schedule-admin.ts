@@ -13,7 +13,6 @@ import { jobFeaturesNotEnabled, metadataBehind } from "../../base/refusals.js";
 import { queueTime, timeUnknown } from "../../core/broker/queues/queue-services.js";
 import type { HeldSchedule } from "../../core/broker/queues/queues-port.js";
 import type { ScheduleInfo, ScheduleSpec } from "../../core/cluster/queue-info.js";
-import { orderRefusal } from "../../protocols/mqtt/model/subscriber-options.js";
 import { onTopic } from "../../server/routing/needs.js";
 import { changeQueues } from "../../server/routing/queues/queue-groups.js";
 import { checkReady } from "../../server/routing/topics.js";
@@ -31,12 +30,11 @@ export async function setSchedule(edge: Edge, request: messages.SetScheduleReque
   checkReady(edge.view);
   const { featureLevel } = edge.view;
   if ((schedule.overlap ?? schedule.missed) !== undefined && featureLevel < JOB_FEATURES_LEVEL) throw jobFeaturesNotEnabled(featureLevel, SCHEDULE_RULES);
-  const refusal = orderRefusal(
-    edge.view.mqtt,
+  const refusal = edge.dataPlane.parts.subscribers?.orderRefusal(
     { topic: schedule.topic, key: request.schedule?.key, nowMs },
     { ...NO_JOB_OPTIONS, priority: request.schedule?.priority ?? 0 },
   );
-  if (refusal !== undefined && edge.mqttBroker.strictMessages) throw refusal;
+  if (refusal !== undefined) throw refusal;
   const restored = request.authorship && { authors: parseAuthors(edge, request.authorship, context) };
   const { id } = await changeQueues(edge, { kind: "set-schedule", schedule, nowMs, ...restored }, context);
   const stored = edge.queues.view.schedulesOf(schedule.topic).find((other) => other.id === id);

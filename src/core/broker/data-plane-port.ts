@@ -8,13 +8,12 @@ import type { RecordMatcher } from "../../base/filters/compile-filter.js";
 import type { NodeId, Offset, Term } from "../../base/ids.js";
 import type { BatchJob, Duplicate } from "../../base/queues/job-options.js";
 import type { AcksName, RecordBatchHeader } from "../../base/records/record-batch.js";
-import type { LocalKafkaGroups } from "../../protocols/kafka/state/groups/local-kafka-groups.js";
-import type { LocalHalfMessages } from "../../protocols/rocketmq/state/local-half-messages.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { Frame } from "../storage/log.js";
 import type { LocalBackup } from "./backup/local-backup.js";
 import type { Copies } from "./copies/copies-port.js";
 import type { GroupOffsets } from "./group-offsets/group-offsets-port.js";
+import type { LeaderParts } from "./partition/leader-parts.js";
 import type { RecordSelector } from "./read/record-selector.js";
 import type { ProduceAdmission } from "./write/produce-admission.js";
 
@@ -184,8 +183,7 @@ export interface PartitionReader {
 
 export interface DataPlane extends GroupOffsets, Copies {
   readonly backup: LocalBackup;
-  readonly halfMessages: LocalHalfMessages;
-  readonly kafkaGroups: LocalKafkaGroups;
+  readonly parts: LeaderParts;
   /** Filters batches that were read once for many readers. */
   readonly selector: Pick<RecordSelector, "select">;
   /**

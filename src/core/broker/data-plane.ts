@@ -1,10 +1,6 @@
 import { QuireError } from "../../base/errors.js";
 import { type NodeId, type Offset, type ReplicaSetId, type Term, offset as toOffset } from "../../base/ids.js";
 import { type Metrics, noOpMetrics } from "../../base/ports.js";
-import { defaultKafkaGroupSettings, type KafkaGroupSettings } from "../../protocols/kafka/state/groups/kafka-groups-port.js";
-import { LocalKafkaGroups } from "../../protocols/kafka/state/groups/local-kafka-groups.js";
-import type { LocalRetained } from "../../protocols/mqtt/state/retained/local-retained.js";
-import { LocalHalfMessages } from "../../protocols/rocketmq/state/local-half-messages.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { SegmentInfo } from "../storage/log.js";
@@ -29,12 +25,13 @@ import type {
 import { RecordTimes } from "./formats/record-times.js";
 import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "./group-offsets/group-offsets-port.js";
 import { LocalGroupOffsets } from "./group-offsets/local-group-offsets.js";
-import { installedModules } from "./installed-modules.js";
+import type { LeaderServices } from "./leader-services.js";
 import { BatchMergers } from "./merge/batch-merger.js";
 import { type ConfirmOptions, withConfirmedRange } from "./partition/confirm-read.js";
 import { Deadlines } from "./partition/deadlines.js";
+import { LeaderParts } from "./partition/leader-parts.js";
 import { ModuleLeaderships } from "./partition/module-leaderships.js";
-import type { ModuleServices } from "./partition/partition-module.js";
+import type { ModuleServices, PartitionModule } from "./partition/partition-module.js";
 import { TrafficCounters } from "./partition/partition-traffic.js";
 import { PartitionWatch } from "./partition/partition-watch.js";
 import { ServedPartitions } from "./partition/served-partitions.js";
@@ -74,8 +71,7 @@ export interface DataPlaneOptions extends ModuleServices, QueueOptions, Transact
   /** The maximum number of fetches that wait for records at the same time. */
   readonly fetchWaitersMax: number;
   readonly metrics: Metrics;
-  readonly strictMqttMessages?: boolean;
-  readonly kafkaGroupSettings?: KafkaGroupSettings;
+  readonly modules: readonly PartitionModule[];
 }
 
 /** The time limit for a trim, for the commit of a group offset, and for the confirmation that this broker still leads. */
@@ -88,9 +84,8 @@ export class LocalDataPlane implements DataPlane {
   readonly queues: LocalQueues;
   readonly transactions: LocalTransactions;
   readonly backup: LocalBackup;
-  readonly halfMessages: LocalHalfMessages;
-  readonly kafkaGroups: LocalKafkaGroups;
-  readonly retained: LocalRetained;
+  readonly parts = new LeaderParts();
+  readonly services: LeaderServices;
   readonly traffic = new TrafficCounters();
   readonly pace: ReadPace;
   readonly partitions: ServedPartitions;
@@ -108,7 +103,7 @@ export class LocalDataPlane implements DataPlane {
 
   constructor(options: DataPlaneOptions) {
     const { view, replicaOf, clock, hasRoom, hasRoomAt, recordBytesMax, batchBytesMax, inflightBytesMax, fetchWaitersMax, groups, metrics } = options;
-    this.leaderships = new ModuleLeaderships(options, installedModules);
+    this.leaderships = new ModuleLeaderships(options, options.modules);
     this.partitions = new ServedPartitions(view, replicaOf);
     this.#watch = new PartitionWatch(view, replicaOf);
     this.#deadlines = new Deadlines(clock);
@@ -135,8 +130,6 @@ export class LocalDataPlane implements DataPlane {
     const shared = { ...this.#confirm, watch: this.#watch, clock, pace: this.pace, leaderships: this.leaderships, traffic: this.traffic };
     this.#groupOffsets = new LocalGroupOffsets({ ...shared, groups });
     this.transactions = new LocalTransactions({ ...options, ...this.#confirm, groupOffsets: this.#groupOffsets, queues: this.queues });
-    this.kafkaGroups = new LocalKafkaGroups({ ...options, ...this.#confirm, settings: options.kafkaGroupSettings ?? defaultKafkaGroupSettings });
-    const mqtt = { strictMqttMessages: options.strictMqttMessages ?? true, time: options.time };
     const modules = { queues: this.queues, transactions: this.transactions, refusedBatches: new RefusedBatches(clock), mergers };
     const room = { hasRoom, hasRoomAt, isAlive: (broker: NodeId) => view.isAlive(broker) };
     const commitSeconds = metrics.histogram("quire_commit_duration_seconds", {});
@@ -149,7 +142,8 @@ export class LocalDataPlane implements DataPlane {
       ...shared,
       ...room,
       ...modules,
-      ...mqtt,
+      parts: this.parts,
+      time: options.time,
       view,
       inflight: this.#inflight,
       recordBytesMax,
@@ -162,21 +156,18 @@ export class LocalDataPlane implements DataPlane {
     this.#fetch = { ...shared, ...caches, reads: new ReadMetrics(options), waitersMax: fetchWaitersMax, waiters: 0 };
     this.#readCopy = { view, fetch: this.#fetch, records: options.records, queues: this.queues };
     this.#writeCopy = { ...this.#produce, view, queues: this.queues };
-    this.halfMessages = new LocalHalfMessages({ ...options, ...shared, ...ownRecords });
-    this.backup = new LocalBackup({ ...this.#fetch, records: options.records, view, groups, queues: this.queues, halfMessages: this.halfMessages });
+    this.backup = new LocalBackup({ ...this.#fetch, records: options.records, view, groups, queues: this.queues, parts: this.parts });
     const uncounted = { ...this.#fetch, reads: new ReadMetrics({ ...options, metrics: noOpMetrics }) };
     this.#appendTimes = new AppendTimes(this.#produce, {
       records: options.records,
       time: options.time,
       fetch: (request) => fetch({ ...uncounted, traffic: new TrafficCounters() }, request, new AbortController().signal),
     });
-    this.retained = {
-      ...this.#confirm,
-      records: options.records,
-      clock,
-      time: options.time,
+    this.services = {
+      ...options,
+      ...shared,
+      ...ownRecords,
       cursor: (at, position) => new Cursor({ ...uncounted, traffic: new TrafficCounters() }, at, position),
-      checkRoom: ownRecords.checkRoom,
       cutLog: (at) => this.completeSegment(at),
     };
   }
@@ -237,7 +228,7 @@ export class LocalDataPlane implements DataPlane {
   async trim(at: TopicPartition, before: Offset): Promise<Offset> {
     await untilMarked(this.#confirm, at, before);
     return await withConfirmedRange(this.#confirm, at, () =>
-      trim({ ...this.#confirm, retained: this.retained, queues: this.queues, timeoutMs: CONFIRM_MS_MAX }, at, before),
+      trim({ ...this.#confirm, parts: this.parts, queues: this.queues, timeoutMs: CONFIRM_MS_MAX }, at, before),
     );
   }
 
@@ -247,7 +238,7 @@ export class LocalDataPlane implements DataPlane {
     const before = await this.queues.beforeRetention(replica, segments);
     // The topic may have been deleted and created again meanwhile, and the offset means nothing in the new one.
     if (this.partitions.serving(at).replica !== replica) return replica.logStartOffset;
-    return await trim({ ...this.#confirm, retained: this.retained, timeoutMs: CONFIRM_MS_MAX }, at, before);
+    return await trim({ ...this.#confirm, parts: this.parts, timeoutMs: CONFIRM_MS_MAX }, at, before);
   }
 
   /** Appends an entry without an effect, which every release can apply. It completes the newest segment if that is old enough. */
@@ -269,8 +260,7 @@ export class LocalDataPlane implements DataPlane {
     this.partitions.close(why);
     this.queues.close(why);
     this.transactions.close();
-    this.kafkaGroups.close();
-    this.halfMessages.stop();
+    this.parts.close();
     this.#watch.close();
     this.pace.close();
     this.#groupOffsets.close();

@@ -3,17 +3,16 @@ import { NEWEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { METADATA_REPLICA_SET, type NodeId, type ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import { isInternalTopic } from "../../base/topics/coordinator-topic.js";
-import { LocalAmqp } from "../../protocols/amqp/state/local-amqp.js";
-import type { MqttInfo } from "../../protocols/mqtt/state/mappings/mqtt-info.js";
 import type { Replica } from "../replica/replica-ports.js";
 import type { GroupInfo, GroupsView } from "./group-info.js";
 import { LeaderTable } from "./leader-table.js";
 import { LocalAccess } from "./local-access.js";
 import type { StoredBroker } from "./metadata/brokers.js";
+import type { MetadataChange } from "./metadata/metadata-change.js";
 import type { MetadataMachine } from "./metadata/metadata-machine.js";
-import type { MetadataChange } from "./metadata/metadata-section.js";
 import type { MetadataSections } from "./metadata/metadata-sections.js";
 import type { StoredPartition } from "./metadata/partitions.js";
+import type { SectionField, SectionKey, TopicQueue } from "./metadata/section-key.js";
 import type { StoredTopic } from "./metadata/topics.js";
 import type { BrokerInfo, ClusterView, Leadership, PartitionLeader, TopicPartition, ViewChange } from "./view.js";
 
@@ -53,7 +52,6 @@ interface Link {
 export class LocalView implements ClusterView, GroupsView {
   readonly self: NodeId;
   readonly access: LocalAccess;
-  readonly amqp: LocalAmqp;
   readonly #incarnation: string;
   readonly #machine: MetadataMachine;
   readonly #clock: Clock;
@@ -61,6 +59,7 @@ export class LocalView implements ClusterView, GroupsView {
   readonly #links = new Map<NodeId, Link>();
   readonly #misplaced = new Set<ReplicaSetId>();
   readonly #watchers = new Set<(change: ViewChange) => void>();
+  readonly #metadataWatchers = new Set<(change: MetadataChange) => void>();
   readonly #groupWatchers = new Set<(names: readonly string[]) => void>();
   #version = 1;
   /** The changes since watchers were last called. */
@@ -77,7 +76,6 @@ export class LocalView implements ClusterView, GroupsView {
     this.#machine = machine;
     this.#clock = clock;
     this.access = new LocalAccess(machine);
-    this.amqp = new LocalAmqp(machine);
     machine.watch((change) => this.#metadataChanged(change));
   }
 
@@ -118,8 +116,16 @@ export class LocalView implements ClusterView, GroupsView {
     return this.#metadata.brokers.all.get(nodeId);
   }
 
-  get mqtt(): MqttInfo {
-    return this.#metadata.mqtt.info;
+  section<Section extends object>(key: SectionKey<Section>): Readonly<Section> {
+    return this.#metadata.protocols.get(key);
+  }
+
+  sectionVersion(field: SectionField): number {
+    return this.#metadata.protocols.versionOf(field);
+  }
+
+  queuesOfTopic(topic: string): readonly TopicQueue[] {
+    return this.#metadata.protocols.queuesOfTopic(topic);
   }
 
   get featureLevel(): number {
@@ -207,6 +213,11 @@ export class LocalView implements ClusterView, GroupsView {
     return this.#sortedGroups;
   }
 
+  watchMetadata(changed: (change: MetadataChange) => void): () => void {
+    this.#metadataWatchers.add(changed);
+    return () => this.#metadataWatchers.delete(changed);
+  }
+
   watchGroups(changed: (names: readonly string[]) => void): () => void {
     this.#groupWatchers.add(changed);
     return () => this.#groupWatchers.delete(changed);
@@ -265,6 +276,7 @@ export class LocalView implements ClusterView, GroupsView {
   }
 
   #metadataChanged(change: MetadataChange): void {
+    for (const changed of [...this.#metadataWatchers]) changed(change);
     const { all, brokers, replicaSets, groups } = change;
     // Watchers of topics, brokers and leaders are not called when only consumer groups have changed, which happens often.
     if (groups.length === 0 || all || brokers || replicaSets.length > 0) this.#clusterChanged(change);

@@ -5,8 +5,8 @@ import type { Configuration, LogSettings, Member, QuorumSet, Replica, ReplicaMan
 import { handOver } from "./controller/transfer-leader.js";
 import { LearnerCatchUp } from "./learner-catch-up.js";
 import { isLost } from "./lost-broker.js";
+import type { MetadataChange } from "./metadata/metadata-change.js";
 import type { MetadataMachine } from "./metadata/metadata-machine.js";
-import type { MetadataChange } from "./metadata/metadata-section.js";
 import type { TargetConfiguration } from "./metadata/metadata-state.js";
 import { everyReplica } from "./metadata/partition-move.js";
 import { planConfiguration, planExit, planReplica } from "./reconcile-plan.js";

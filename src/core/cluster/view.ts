@@ -9,9 +9,9 @@ import type { Cleanup } from "../../base/topics/cleanup.js";
 import type { KafkaConfigs } from "../../base/topics/kafka-configs.js";
 import type { TieringSettings } from "../../base/topics/tiering.js";
 import type { TimestampType } from "../../base/topics/timestamp-type.js";
-import type { AmqpView } from "../../protocols/amqp/state/amqp-info.js";
-import type { MqttInfo } from "../../protocols/mqtt/state/mappings/mqtt-info.js";
 import type { IdentityView } from "./access-info.js";
+import type { MetadataChange } from "./metadata/metadata-change.js";
+import type { SectionField, SectionKey, TopicQueue } from "./metadata/section-key.js";
 
 export interface BrokerInfo {
   readonly nodeId: NodeId;
@@ -153,9 +153,12 @@ export interface ClusterView {
   readonly featureLevel: number;
   /** The users, rules and quotas. They may be out of date while the view is not ready. */
   readonly access: IdentityView;
-  readonly amqp: AmqpView;
-  /** A change raises `version` and calls the watchers. */
-  readonly mqtt: MqttInfo;
+  /** Returns a protocol's section of the metadata, for reading. A snapshot replaces it, so callers must not keep it. A change calls the watchers. */
+  section<Section extends object>(key: SectionKey<Section>): Readonly<Section>;
+  /** Returns `ProtocolSection.version`; 0 if the protocol is not installed. */
+  sectionVersion(field: SectionField): number;
+  /** Returns the queue that owns a topic, and those that have adopted it. */
+  queuesOfTopic(topic: string): readonly TopicQueue[];
   /** Returns the newest feature level that a broker supports; undefined while that broker is not connected. */
   featureLevelOf(nodeId: NodeId): number | undefined;
   brokers(): readonly BrokerInfo[];
@@ -174,6 +177,8 @@ export interface ClusterView {
   leader(replicaSetId: ReplicaSetId): PartitionLeader | undefined;
   /** Calls `changed` after changes, at most once per turn of the event loop, until the returned function is called. */
   watch(changed: (change: ViewChange) => void): () => void;
+  /** Like `watch`, but calls `changed` synchronously after each change to the metadata. `changed` must not throw. */
+  watchMetadata(changed: (change: MetadataChange) => void): () => void;
 }
 
 /**

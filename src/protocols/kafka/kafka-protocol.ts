@@ -6,13 +6,17 @@ import { askLags } from "./service/ask-lags.js";
 import { deleteKafkaGroup, describeKafkaGroup, listKafkaGroups, resetKafkaOffsets } from "./service/kafka-group-admin.js";
 import { KafkaGroupLags } from "./service/kafka-group-lags.js";
 import { addKafkaLagGauges } from "./service/kafka-lag-gauges.js";
+import { LocalKafkaGroups } from "./state/groups/local-kafka-groups.js";
 
 export const kafkaProtocol: Protocol = {
   name: "kafka",
   start(host) {
-    const { routing, statistics, metrics } = host;
+    const { config, routing, statistics, metrics } = host;
     const { dataPlane, view, clock } = routing;
-    const lags = new KafkaGroupLags({ groups: dataPlane.kafkaGroups, view, lagsAt: (offsets) => askLags(routing, offsets), clock });
+    const { initialRebalanceDelayMs, sessionTimeoutMs } = kafkaConfig(config);
+    const settings = { initialRebalanceDelayMs, sessionTimeoutMs, offsetsRetentionMs: config.groups.expireMs };
+    const groups = dataPlane.parts.add(new LocalKafkaGroups({ ...host.leaderServices, settings }));
+    const lags = new KafkaGroupLags({ groups, view, lagsAt: (offsets) => askLags(routing, offsets), clock });
     // Reading the broker's report starts the next measurement.
     addKafkaLagGauges(metrics, () => statistics.own.latest() && lags.latest, clock);
     return {

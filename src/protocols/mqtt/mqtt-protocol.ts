@@ -9,11 +9,13 @@ import { addMqttMetrics } from "./service/mqtt-metrics.js";
 import { mqttProblems } from "./service/mqtt-problems.js";
 import type { MqttRouting } from "./service/mqtt-routing.js";
 import { toDeleteTopic } from "./service/to-delete-topic.js";
+import { MqttSubscribers } from "./state/mappings/mqtt-subscribers.js";
 
 export const mqttProtocol: Protocol = {
   name: "mqtt",
   start(host) {
     const routing: MqttRouting = host.routing;
+    routing.dataPlane.parts.subscribers = new MqttSubscribers(host.leaderServices, routing.mqttBroker.strictMessages);
     addMqttMetrics(host.metrics, routing);
     return {
       methods: withParts(routing, mqttMethods),

@@ -8,12 +8,13 @@ import { halfMessageMethods } from "./service/half-message-methods.js";
 import { addHalfMessageMetrics } from "./service/half-message-metrics.js";
 import { halfMessageProblems } from "./service/half-message-problems.js";
 import type { RocketmqRouting } from "./service/rocketmq-routing.js";
+import { LocalHalfMessages } from "./state/local-half-messages.js";
 
 export const rocketmqProtocol: Protocol = {
   name: "rocketmq",
   start(host) {
     const routing: RocketmqRouting = host.routing;
-    const { halfMessages } = routing.dataPlane;
+    const halfMessages = routing.dataPlane.parts.add(new LocalHalfMessages(host.leaderServices));
     halfMessages.ask = (at, messages) => askProducers(routing, at, messages);
     addHalfMessageMetrics(host.metrics, halfMessages);
     return {

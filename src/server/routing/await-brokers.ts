@@ -50,8 +50,8 @@ export async function awaitVersions(routing: Routing, versions: ViewVersions, co
   const isShown = (): boolean =>
     view.access.version >= accessVersion &&
     view.featureLevel >= featureLevel &&
-    view.amqp.version >= versions.amqpVersion &&
-    view.mqtt.version >= versions.mqttVersion &&
+    view.sectionVersion("amqp") >= versions.amqpVersion &&
+    view.sectionVersion("mqtt") >= versions.mqttVersion &&
     showsTopic(view, versions);
   if (!isShown()) await awaitView(routing, remainingMs(), context.signal, isShown);
   await awaitGroups(routing, remainingMs(), () => groups.newestGeneration >= generation);

@@ -1,9 +1,7 @@
 import { type CallContext, countdown } from "../../base/call-context.js";
 import { BodyFormat, type Frame } from "../../base/records/frame.js";
-import type { FetchRequest, FetchResult, OfferedBatch } from "../../core/broker/data-plane-port.js";
+import type { DataPlane, FetchRequest, FetchResult, OfferedBatch } from "../../core/broker/data-plane-port.js";
 import { encodeExpiries } from "../../core/broker/formats/job-expiries.js";
-import type { ClusterView } from "../../core/cluster/view.js";
-import { isSourceTopic } from "../../protocols/mqtt/model/subscriber-options.js";
 import type { Routing } from "./routing.js";
 
 /** A stored batch without the parts of its frame that only brokers need. */
@@ -40,9 +38,9 @@ export const fetchedBatch = ({ batch, baseOffset, term, bodyFormat, body }: Fram
   isKafkaBatch: bodyFormat === BodyFormat.kafkaBatch,
 });
 
-/** Returns the batches of frames for a broker. MQTT subscribers obey the expiry of jobs, so the batches of their topics have it. */
-export function batchesForBroker({ mqtt }: Pick<ClusterView, "mqtt">, topic: string, frames: readonly Frame[]): FetchedBatch[] {
-  if (!isSourceTopic(mqtt, topic)) return frames.map(fetchedBatch);
+/** Returns the batches of frames for a broker. `Subscribers` obey the expiry of jobs, so the batches of their topics have it. */
+export function batchesForBroker({ parts }: Pick<DataPlane, "parts">, topic: string, frames: readonly Frame[]): FetchedBatch[] {
+  if (parts.subscribers?.reads(topic) !== true) return frames.map(fetchedBatch);
   return frames.map((frame) => {
     const expiries = encodeExpiries(frame);
     return expiries === undefined ? fetchedBatch(frame) : Object.assign(fetchedBatch(frame), { expiries });
@@ -53,7 +51,7 @@ export const batchesForClient = (batches: readonly FetchedBatch[]): readonly Fet
   batches.some(({ expiries }) => expiries !== undefined) ? batches.map(({ expiries: _, ...batch }) => batch) : batches;
 
 /** Reads batches of a partition through its leader. */
-export function fetch({ clock, dataPlane, forwarder, view }: Routing, request: FetchRequest, context: CallContext): Promise<FetchedRecords> {
+export function fetch({ clock, dataPlane, forwarder }: Routing, request: FetchRequest, context: CallContext): Promise<FetchedRecords> {
   const waitMs = countdown(clock, request.waitMsMax);
   // The last tenth of the remaining time is reserved for the answer. An empty answer before the deadline is better than none.
   const withinDeadline = (): FetchRequest => ({ ...request, waitMsMax: Math.floor(Math.min(Math.ceil(waitMs()), context.remainingMs() * 0.9)) });
@@ -63,7 +61,7 @@ export function fetch({ clock, dataPlane, forwarder, view }: Routing, request: F
     waitMsMax: request.waitMsMax,
     local: async () => {
       const { frames, readableOffset, logStartOffset, nextOffset, leader } = await dataPlane.fetch(withinDeadline(), context.signal);
-      return { batches: batchesForBroker(view, request.topic, frames), readableOffset, logStartOffset, nextOffset, leader };
+      return { batches: batchesForBroker(dataPlane, request.topic, frames), readableOffset, logStartOffset, nextOffset, leader };
     },
     remote: (broker) => broker.fetch(withinDeadline()),
   });

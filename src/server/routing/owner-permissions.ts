@@ -13,7 +13,7 @@ import { shortensRetention } from "../../base/topics/cleanup.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { ClusterView, TopicChange } from "../../core/cluster/view.js";
 
-export const queueOwning = (view: ClusterView, topic: string) => view.amqp.queuesOfTopic(topic).find(({ ownsTopic }) => ownsTopic);
+export const queueOwning = (view: ClusterView, topic: string) => view.queuesOfTopic(topic).find(({ ownsTopic }) => ownsTopic);
 
 const like = (verb: "delete" | "purge", part: string, queue: ScopedName): Permission => ({
   ...waivable(onQueue(verb === "purge" ? "read" : "delete", queue)),
@@ -27,7 +27,7 @@ export function toDeleteOwnedTopic(view: ClusterView, topic: string): Permission
 
 /** A stream has no purge. One that has adopted its topic promises no more than the topic keeps. */
 export const toTrimOwnedTopic = (view: ClusterView, topic: string): Permission[] =>
-  view.amqp
+  view
     .queuesOfTopic(topic)
     .filter(({ group, ownsTopic }) => group !== undefined || ownsTopic)
     .map((queue) => like(queue.group === undefined ? "delete" : "purge", `topic ${topic}`, queue));
@@ -35,7 +35,7 @@ export const toTrimOwnedTopic = (view: ClusterView, topic: string): Permission[]
 /** Retention deletes the messages of a stream, but not those of a queue. */
 export function toUpdateOwnedTopic(view: ClusterView, topic: string, { settings = {} }: TopicChange): Permission[] {
   const queue = queueOwning(view, topic);
-  if (queue?.rules.type !== "stream") return [];
+  if (queue === undefined || queue.group !== undefined) return [];
   return shortensRetention(view.topic(topic)?.settings ?? {}, settings) ? [like("delete", `topic ${topic}`, queue)] : [];
 }
 

@@ -13,6 +13,7 @@ import type { ClusterAdmin, ClusterView } from "../../core/cluster/view.js";
 import { type AmqpParts, createAmqpParts } from "../../protocols/amqp/service/amqp-parts.js";
 import type { RelayOptions } from "../../protocols/amqp/service/temporary/temporary-parts.js";
 import type { ConfirmNeeds } from "../../protocols/amqp/service/topology-port.js";
+import { amqpAdmin } from "../../protocols/amqp/state/amqp-admin.js";
 import type { AmqpAdmin } from "../../protocols/amqp/state/amqp-info.js";
 import { defineKafkaCalls, type KafkaCalls } from "../../protocols/kafka/service/group-requests.js";
 import type { MqttBroker } from "../../protocols/mqtt/service/mqtt-broker.js";
@@ -49,7 +50,6 @@ export interface LocalBroker {
   readonly queuesAdmin: QueuesAdmin;
   readonly transactions: LocalTransactions;
   readonly accessAdmin: AccessAdmin;
-  readonly amqpAdmin: AmqpAdmin;
   readonly operationsAdmin: OperationsAdmin;
   readonly clock: Clock;
   readonly time: ClusterTime;
@@ -78,6 +78,7 @@ export interface Routing extends LocalBroker {
   readonly authorRights: AuthorRights;
   readonly amqp: AmqpParts;
   readonly mqtt: MqttParts;
+  readonly amqpAdmin: AmqpAdmin;
   readonly mqttBroker: MqttBroker;
   readonly forwarder: Forwarder;
   readonly peers: Peers;
@@ -125,7 +126,7 @@ export function createRouting(
     queuesAdmin,
     transactions,
     accessAdmin,
-    amqpAdmin: broker.amqpAdmin,
+    amqpAdmin: amqpAdmin(broker),
     amqpConfirmNeeds: broker.amqpConfirmNeeds,
     get amqp() {
       return amqp;

@@ -3,18 +3,16 @@
 import { METADATA_REPLICA_SET, type ReplicaSetId } from "../../base/ids.js";
 import { transactionName } from "../../base/transaction-id.js";
 import { GroupOffsetTable } from "../../core/broker/group-offsets/group-offset-table.js";
-import { installedModules } from "../../core/broker/installed-modules.js";
 import { TransactionalIds } from "../../core/broker/kafka-transactions/transactional-ids.js";
-import { PartitionState } from "../../core/broker/partition/partition-state.js";
+import type { PartitionState } from "../../core/broker/partition/partition-state.js";
 import { ProducerTable } from "../../core/broker/producers/producer-table.js";
 import { CoordinatorState } from "../../core/broker/transactions/coordinator/coordinator-state.js";
+import { CoordinatedOffsets, type GroupOffsetList } from "../../core/broker/transactions/participant/coordinated-offsets.js";
 import { OpenTransactions } from "../../core/broker/transactions/participant/open-transactions.js";
 import { type ClusterMembership, decodeClusterMembership } from "../../core/cluster/formation/cluster-membership.js";
-import { MetadataMachine } from "../../core/cluster/metadata/metadata-machine.js";
 import type { MetadataState } from "../../core/cluster/metadata/metadata-state.js";
 import type { Disk } from "../../node/disk.js";
-import type { Offsets } from "../../protocols/kafka/state/groups/stored-group.js";
-import { StoredGroups } from "../../protocols/kafka/state/groups/stored-groups.js";
+import { createMetadata, createPartitionState } from "../../node/state-machines.js";
 import { type ReplicaCopy, readReplicaCopy } from "./replica-copy.js";
 
 /** The parts of a partition's state that refer to the cluster metadata or to other partitions. */
@@ -31,14 +29,7 @@ export interface PartitionFacts {
   /** The highest replica set that a transaction or an offset of a Kafka group names. Absent in the surveys of earlier releases. */
   readonly replicaSetIdMax?: number;
   /** The offsets of the Kafka groups that this partition coordinates. Absent in the surveys of earlier releases. */
-  readonly kafkaOffsets?: readonly KafkaOffsets[];
-}
-
-interface KafkaOffsets {
-  readonly group: string;
-  /** The open transaction that holds these offsets. Absent if they are committed. */
-  readonly transaction?: string;
-  readonly offsets: readonly (readonly [partition: ReplicaSetId, offset: number])[];
+  readonly kafkaOffsets?: readonly GroupOffsetList[];
 }
 
 export interface Copy extends ReplicaCopy {
@@ -58,10 +49,10 @@ export async function readContents(disk: Disk, isDeep: boolean): Promise<FolderC
   const bytes = await disk.membership.load();
   if (bytes === undefined || bytes.length === 0) return undefined;
   const membership = decodeClusterMembership(bytes);
-  const metadata = new MetadataMachine(membership.founding);
+  const metadata = createMetadata(membership.founding);
   const copies: Copy[] = [];
   for (const record of await disk.folder.store.replicas()) {
-    const partition = record.replicaSetId === METADATA_REPLICA_SET ? undefined : new PartitionState(installedModules);
+    const partition = record.replicaSetId === METADATA_REPLICA_SET ? undefined : createPartitionState();
     const copy = await readReplicaCopy(disk, record, partition ?? metadata, isDeep);
     copies.push(partition === undefined || copy.log === undefined ? copy : { ...copy, facts: factsOf(partition) });
   }
@@ -74,11 +65,7 @@ function factsOf(state: PartitionState): PartitionFacts {
   const coordinator = state.stateOf(CoordinatorState);
   const kafkaIds = [...state.stateOf(TransactionalIds).all.values()];
   const kafkaTransactions = kafkaIds.flatMap(({ transaction }) => transaction ?? []);
-  const rowsOf = (offsets: Offsets): KafkaOffsets["offsets"] => [...offsets].map(([id, { offset }]) => [id, offset]);
-  const kafkaOffsets = [...state.stateOf(StoredGroups).groups].flatMap(([group, { offsets, held }]) => [
-    { group, offsets: rowsOf(offsets) },
-    ...[...held].map(([transaction, some]) => ({ group, transaction, offsets: rowsOf(some) })),
-  ]);
+  const kafkaOffsets = state.find(CoordinatedOffsets)?.listOffsets() ?? [];
   const participants = [...coordinator.committing.values(), ...kafkaTransactions].flatMap((transaction) => transaction.participants);
   const ids = [...producers.map(([id]) => id), ...open.map(({ producerId }) => producerId), ...coordinator.producers.keys()];
   return {

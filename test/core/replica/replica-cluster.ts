@@ -3,13 +3,13 @@ import { type NodeId, nodeId, replicaId, replicaSetId } from "../../../src/base/
 import { KIB, timing } from "../../../src/base/limits.js";
 import { silentLogger } from "../../../src/base/ports.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
-import { installedModules } from "../../../src/core/broker/installed-modules.js";
 import { PartitionState } from "../../../src/core/broker/partition/partition-state.js";
 import type { Configuration } from "../../../src/core/consensus/types.js";
 import type { LocalReplica } from "../../../src/core/replica/replica.js";
 import { LocalReplicaManager, type ReplicaManagerOptions } from "../../../src/core/replica/replica-manager.js";
 import type { Committed, Proposal, ReplicaEnvelope } from "../../../src/core/replica/replica-ports.js";
 import type { LogSettings } from "../../../src/core/storage/log.js";
+import { installedModules } from "../../../src/installed/state.js";
 import { FakeClock, settle } from "../../support/fake-clock.js";
 import { MemoryMetrics } from "../../support/memory-metrics.js";
 import { MemoryStore } from "../../support/memory-store.js";

@@ -5,6 +5,7 @@ import type { AccessRule } from "../../../src/base/access/access.js";
 import { checkPermissions } from "../../../src/base/access/check-permissions.js";
 import { ownCall } from "../../../src/base/call-context.js";
 import { offset } from "../../../src/base/ids.js";
+import { changeMqtt } from "../../../src/protocols/mqtt/state/mappings/mqtt-admin.js";
 import { deleteTopic, trim, updateTopic } from "../../../src/server/routing/topics.js";
 import { UserPermissions } from "../../../src/server/security/user-permissions.js";
 import { Scenario } from "../../simulation/scenarios/scenario.js";
@@ -28,7 +29,7 @@ test("a general call that deletes messages needs the permission of the owner's c
     await quire.topic("mqtt").create();
     const routing = scenario.controller?.routing ?? assert.fail();
     const { topicId = "" } = routing.view.topic("mqtt") ?? {};
-    await routing.operationsAdmin.changeMqtt({ kind: "start-mqtt", added: [{ topic: "mqtt", topicId, firstOffsets: [] }] });
+    await changeMqtt(routing, { kind: "start-mqtt", added: [{ topic: "mqtt", topicId, firstOffsets: [] }] });
     const [plain, denied] = [userWith(), userWith({ resource: "queue", deny: true })];
     const owner = userWith({ resource: "queue", deny: false }, { resource: "cluster", deny: false });
     type User = typeof plain;

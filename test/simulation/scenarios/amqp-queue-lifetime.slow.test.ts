@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { QuireError } from "../../../src/base/errors.js";
 import { amqpLimits } from "../../../src/protocols/amqp/model/amqp-limits.js";
 import type { StoredQueue } from "../../../src/protocols/amqp/service/stored/stored-queue.js";
+import { amqpOf } from "../../../src/protocols/amqp/state/local-amqp.js";
 import { at, messageTo, policySpec, queueSpec } from "../../support/amqp/specs.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { connectAmqp } from "./connect-amqp.js";
@@ -16,7 +17,7 @@ const AUTO_DELETE = { queue: "q", durable: true, autoDelete: true };
 
 const refuse = () => Promise.reject(new QuireError("NOT_READY", "no controller"));
 const topologyOf = (broker: SimBroker | undefined) => broker?.routing?.amqp.topology ?? assert.fail("the broker runs");
-const knowing = ({ brokers }: Scenario): number => brokers.filter(({ routing }) => routing?.view.amqp.queue(at("q"))).length;
+const knowing = ({ brokers }: Scenario): number => brokers.filter(({ routing }) => routing && amqpOf(routing.view).queue(at("q"))).length;
 const withListeners = (script: (scenario: Scenario, brokers: [SimBroker, SimBroker, SimBroker]) => Promise<void>) =>
   Scenario.run((scenario) => script(scenario, scenario.brokers as [SimBroker, SimBroker, SimBroker]), {}, { listeners: ["amqp"] });
 

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QueueLeaders } from "../../../src/protocols/amqp/service/stored/queue-leaders.js";
+import { amqpOf } from "../../../src/protocols/amqp/state/local-amqp.js";
 import type { RawClient } from "../../support/amqp/raw-client.js";
 import { at, exchangeSpec, messageTo, toQueue } from "../../support/amqp/specs.js";
 import type { SimBroker } from "../run/sim-broker.js";
@@ -60,7 +61,7 @@ test("the next leader of a closed queue admits no message, and completes the del
     const queue = await ScenarioQueue.declare(scenario, "q");
     const [broker] = queue.followers;
     const [routing, target] = [routingOf(broker), queue.on(broker)];
-    const info = routing.view.amqp.queue(at("q")) ?? assert.fail();
+    const info = amqpOf(routing.view).queue(at("q")) ?? assert.fail();
     await new QueueLeaders(routing, () => info, info).ask(0, { kind: "close", ifEmpty: true, ifUnused: false }, call.signal);
     queue.leader?.process?.die();
 

@@ -2,8 +2,6 @@ import { QuireError } from "../../../base/errors.js";
 import { JOB_FEATURES_LEVEL } from "../../../base/feature-level.js";
 import { backupLimits } from "../../../base/limits.js";
 import { COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.js";
-import { decodeHalfPage, type HalfCapturePage, HalfCaptures } from "../../../protocols/rocketmq/state/half-captures.js";
-import type { LocalHalfMessages } from "../../../protocols/rocketmq/state/local-half-messages.js";
 import type { GroupsView } from "../../cluster/group-info.js";
 import type { ClusterView } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
@@ -11,10 +9,10 @@ import { ChunkDirectory } from "../compaction/chunk-directory.js";
 import { copiedPartition } from "../copies/copied-partition.js";
 import type { CopyTarget } from "../copies/copies-port.js";
 import type { RestOptions } from "../copies/read-copy.js";
-import { CopyState } from "../copies/state/copy-state.js";
 import { GroupOffsetTable } from "../group-offsets/group-offset-table.js";
 import { isDeletedGroup } from "../group-offsets/group-owners.js";
 import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
+import type { LeaderParts } from "../partition/leader-parts.js";
 import { findState } from "../partition/partition-state.js";
 import { ProducerTable } from "../producers/producer-table.js";
 import { FlowState } from "../queues/flows/flow-state.js";
@@ -35,7 +33,7 @@ export interface BackupOptions extends ConfirmOptions, CursorOptions, RestOption
   readonly view: ClusterView;
   readonly groups: GroupsView;
   readonly queues: Pick<LocalQueues, "dispatcher" | "led" | "view">;
-  readonly halfMessages: LocalHalfMessages;
+  readonly parts: Pick<LeaderParts, "captureHalfMessages">;
 }
 
 export interface CapturedPartition {
@@ -55,11 +53,9 @@ export interface CapturedPartition {
 /** Answers backups and restores for the partitions that this broker leads. backup.proto describes the requests. */
 export class LocalBackup {
   readonly #options: BackupOptions;
-  readonly #halfCaptures: HalfCaptures;
 
   constructor(options: BackupOptions) {
     this.#options = options;
-    this.#halfCaptures = new HalfCaptures(options.deadlines);
   }
 
   async capture(at: CopyTarget, { withHalfMessages = false } = {}): Promise<CapturedPartition> {
@@ -69,7 +65,7 @@ export class LocalBackup {
     const isNeeded = ({ from, to }: { from: number; to: number }): boolean => (findState(replica, QueueState)?.nextNeeded(from) ?? to) < to;
     const hasJobs = (findState(replica, QueueState) ?? findState(replica, FlowState)) !== undefined;
     const ranges = [...(transactions?.all.values() ?? [])].flatMap((transaction) => transaction.ranges);
-    const halfCapture = withHalfMessages ? this.#halfCaptures.keep(replica) : 0;
+    const halfCapture = withHalfMessages ? this.#options.parts.captureHalfMessages(replica) : 0;
     const attached = findState(replica, TierState)?.attached;
     const producers = [...(findState(replica, ProducerTable)?.entries() ?? [])];
     return {
@@ -138,19 +134,6 @@ export class LocalBackup {
       throw new QuireError("NOT_READY", message, { details: { group }, retryAfterMs: 100 });
     });
     await importDetails(queues.led(at), dispatchers, request);
-  }
-
-  async exportHalfMessages(at: CopyTarget, capture: number, position: number): Promise<HalfCapturePage> {
-    return this.#halfCaptures.page(await this.#confirmed(at), capture, position);
-  }
-
-  async restoreHalfMessages(at: CopyTarget, { page, number, untilMs }: { page: Buffer; number: number; untilMs: number }): Promise<void> {
-    const { topic, partition } = at;
-    if (!findState(await this.#confirmed(at), CopyState)?.origins.length) {
-      throw new QuireError("NOT_A_COPY", `${topic}/${partition} is not a copy; restore its records first`, { details: { topic, partition } });
-    }
-    const messages = decodeHalfPage(page, partition, this.#options.records).filter(({ storedMs }) => untilMs === 0 || storedMs <= untilMs);
-    await this.#options.halfMessages.at(at).restore(number, messages);
   }
 
   async #confirmed(at: CopyTarget): Promise<Replica> {

@@ -4,10 +4,10 @@ import { MIB } from "../../../base/limits.js";
 import type { Clock, ClusterTime, Logger, Metrics, Random } from "../../../base/ports.js";
 import { compactionOf, hasRetention } from "../../../base/topics/cleanup.js";
 import { servedBytesMaxOf } from "../../../base/topics/size-limits.js";
-import type { LocalRetained } from "../../../protocols/mqtt/state/retained/local-retained.js";
 import type { ClusterView, TopicPartition, TopicSettings } from "../../cluster/view.js";
 import type { Replica } from "../../replica/replica-ports.js";
 import type { RecordCodec } from "../formats/record-codec.js";
+import type { LeaderParts } from "../partition/leader-parts.js";
 import { PartitionState } from "../partition/partition-state.js";
 import type { LocalQueues } from "../queues/local-queues.js";
 import type { ReadPace } from "../read/read-pace.js";
@@ -28,7 +28,7 @@ export interface CompactorOptions {
   readonly replicas: () => Iterable<Replica>;
   readonly view: Pick<ClusterView, "partitionOf" | "ready" | "self">;
   readonly queues: Pick<LocalQueues, "beforeCompaction">;
-  readonly retained?: Pick<LocalRetained, "beforeRemoval">;
+  readonly parts?: Pick<LeaderParts, "beforeRemoval">;
   readonly pace: Pick<ReadPace, "turn" | "done">;
   readonly records: RecordCodec;
   /** Returns whether this broker's disk has room for this many more bytes, and reserves them if so. */
@@ -153,7 +153,7 @@ export class Compactor {
       pause,
       now: time.now(),
       isOldEnough: ({ baseOffset, acceptedMs }) => baseOffset < plan.oldTo || this.#hasAged(acceptedMs, settings),
-      beforeRemoval: (end) => this.#options.retained?.beforeRemoval?.(replica, end),
+      beforeRemoval: (end) => this.#options.parts?.beforeRemoval(replica, end),
       tombstonesTo: plan.tombstonesTo,
       recordBytesMax: servedBytesMaxOf(settings),
       spanMsMax: hasRetention(settings) && settings.retentionMs > 0 ? settings.retentionMs * SPAN_OF_RETENTION : Number.POSITIVE_INFINITY,

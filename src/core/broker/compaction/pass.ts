@@ -27,7 +27,7 @@ export interface PassOptions {
   /** Whether the records of a batch may be removed, as far as their age is concerned. */
   readonly isOldEnough: (batch: Fragment) => boolean;
   /** Awaited before any record before `end` is removed. */
-  readonly beforeRemoval?: (end: number) => Promise<void> | undefined;
+  readonly beforeRemoval?: (end: number) => Promise<unknown> | undefined;
   /** The offset before which the time of the tombstones has passed. */
   readonly tombstonesTo: number;
   /** See `ChunkWriterOptions.spanMsMax`. */

@@ -18,6 +18,7 @@ import { GroupOffsetWriter } from "./group-offset-writer.js";
  * of a partition without records stays small.
  */
 export const groupOffsetsModule: PartitionModule = {
+  name: "group-offsets",
   entryKinds: [EntryKind.groupOffsets],
   section: { tag: 3, version: 1 },
   stateClass: GroupOffsetTable,

@@ -1,6 +1,6 @@
 /**
  * The interface of partition modules. A module is a feature that keeps replicated state in partitions, for example idempotent producers. Every module
- * has a folder with a file `…-module.ts`, and a line in `installed-modules.ts`.
+ * has a folder with a file `…-module.ts`, and a line in `installed/state.ts`.
  */
 
 import type { Offset } from "../../../base/ids.js";
@@ -12,6 +12,8 @@ import type { ClusterView } from "../../cluster/view.js";
 import type { Replica, StateMachine } from "../../replica/replica-ports.js";
 
 export interface PartitionModule {
+  /** Identifies the module in the list of the kinds of state. It is not stored. */
+  readonly name: string;
   /** The kinds of log entries, apart from record batches, that change the state of this module. Several modules may use the same kind. */
   readonly entryKinds: readonly EntryKindCode[];
   /** Whether a record batch changes the state of this module. Called for every batch. */
@@ -82,8 +84,8 @@ export interface LedPartition {
 export interface ModuleStates {
   /** Returns the state object of a module, and creates it at first use. The object stays the same while the replica runs, even if a snapshot is installed. */
   stateOf<State extends ModuleState>(stateClass: StateClass<State>): State;
-  /** Like `stateOf`, but returns undefined if the module was not used yet. */
-  find<State extends ModuleState>(stateClass: StateClass<State>): State | undefined;
+  /** Like `stateOf`, but returns undefined if the module was not used yet. Also accepts a base class of the state. */
+  find<State extends ModuleState>(stateClass: abstract new (states: ModuleStates) => State): State | undefined;
 }
 
 export interface ModuleServices {

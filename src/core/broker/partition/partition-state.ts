@@ -67,7 +67,7 @@ export class PartitionState implements StateMachine, ModuleStates {
     return through;
   }
 
-  find<State extends ModuleState>(stateClass: StateClass<State>): State | undefined {
+  find<State extends ModuleState>(stateClass: abstract new (states: ModuleStates) => State): State | undefined {
     for (const state of this.#states) if (state instanceof stateClass) return state;
     return undefined;
   }

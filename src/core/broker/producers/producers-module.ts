@@ -30,6 +30,7 @@ import { SequenceCheck } from "./sequence-check.js";
  * instance has given up a batch, it begins a new epoch in the partition of that batch. Its batches in other partitions are not affected.
  */
 export const producersModule: PartitionModule = {
+  name: "producers",
   entryKinds: [EntryKind.producers],
   isChangedBy: (frame) => frame.batch.producerId > 0 || isMerged(frame),
   section: { tag: 2, version: 1 },

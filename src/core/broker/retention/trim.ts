@@ -1,10 +1,10 @@
 import { QuireError } from "../../../base/errors.js";
 import { type Offset, offset as toOffset } from "../../../base/ids.js";
-import type { LocalRetained } from "../../../protocols/mqtt/state/retained/local-retained.js";
 import type { TopicPartition } from "../../cluster/view.js";
 import { EntryKind } from "../../replica/replica-ports.js";
 import { encodeTrimEntry } from "../formats/trim-entry.js";
 import type { Deadlines } from "../partition/deadlines.js";
+import type { LeaderParts } from "../partition/leader-parts.js";
 import { findState } from "../partition/partition-state.js";
 import type { ServedPartitions } from "../partition/served-partitions.js";
 import type { LocalQueues } from "../queues/local-queues.js";
@@ -17,7 +17,7 @@ export interface TrimOptions {
   readonly timeoutMs: number;
   /** Set if unfinished jobs are discarded. Otherwise, the log start offset stops at the first one that was not carried forward. */
   readonly queues?: Pick<LocalQueues, "beforeTrim">;
-  readonly retained?: Pick<LocalRetained, "beforeRemoval">;
+  readonly parts?: Pick<LeaderParts, "beforeRemoval">;
 }
 
 /** The time for which a trim waits for open transactions. The marker of a commit is written about 100 ms after its answer. */
@@ -46,7 +46,7 @@ export async function untilMarked({ partitions, deadlines }: Omit<TrimOptions, "
 
 /** Moves the log start offset forward to `before`, unless it is already at or after `before`. Returns the resulting log start offset. */
 export async function trim(options: TrimOptions, at: TopicPartition, before: Offset): Promise<Offset> {
-  const { partitions, deadlines, timeoutMs, queues, retained } = options;
+  const { partitions, deadlines, timeoutMs, queues, parts } = options;
   const { replica } = partitions.serving(at);
   const details = { topic: at.topic, partition: at.partition };
   const latest = replica.highWatermark;
@@ -59,7 +59,7 @@ export async function trim(options: TrimOptions, at: TopicPartition, before: Off
   // The trim stops at an open transaction, so the jobs from there on must stay too.
   const firstOpen = findState(replica, OpenTransactions)?.firstNeededOffset() ?? before;
   const end = toOffset(Math.min(before, firstOpen));
-  const copied = retained?.beforeRemoval?.(replica, end);
+  const copied = parts?.beforeRemoval(replica, end);
   if (copied !== undefined) await copied;
   const purged = queues?.beforeTrim(replica, end);
   if (purged !== undefined)

@@ -9,14 +9,16 @@ import { OpenTransactions } from "./participant/open-transactions.js";
 /** `LocalTransactions` manages the partitions that this broker leads. The section of open transactions must follow those of queue groups and of Kafka's groups, to which it refers. */
 export const transactionModules: readonly PartitionModule[] = [
   {
+    name: "open-transactions",
     entryKinds: [EntryKind.transaction, EntryKind.kafkaGroupSteps],
     isChangedBy: (batch) => batch.isTransactional,
     section: { tag: 5, version: 1 },
     stateClass: OpenTransactions,
   },
-  { entryKinds: [], section: { tag: 6, version: 1 }, stateClass: AbortedOffsets },
-  { entryKinds: [EntryKind.coordinatorSteps], section: { tag: 7, version: 1 }, stateClass: CoordinatorState },
+  { name: "aborted-offsets", entryKinds: [], section: { tag: 6, version: 1 }, stateClass: AbortedOffsets },
+  { name: "transaction-coordinator", entryKinds: [EntryKind.coordinatorSteps], section: { tag: 7, version: 1 }, stateClass: CoordinatorState },
   {
+    name: "transactional-ids",
     entryKinds: [EntryKind.transactionalIds],
     section: { tag: 15, version: 1 },
     stateClass: TransactionalIds,

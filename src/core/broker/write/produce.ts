@@ -9,7 +9,6 @@ import { Compression, type RecordBatchHeader } from "../../../base/records/recor
 import { metadataNotRead } from "../../../base/refusals.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
 import { filledBatchBytesOf, isLarge, sizeLimitsOf } from "../../../base/topics/size-limits.js";
-import { changesOrder, isSourceTopic } from "../../../protocols/mqtt/model/subscriber-options.js";
 import type { ClusterView, TopicSettings } from "../../cluster/view.js";
 import { type Committed, EntryKind, type Replica } from "../../replica/replica-ports.js";
 import { checkKeys } from "../compaction/check-keys.js";
@@ -21,6 +20,7 @@ import { Part } from "../merge/part.js";
 import type { Rounds } from "../merge/rounds.js";
 import { type ConfirmOptions, confirm } from "../partition/confirm-read.js";
 import type { Expiring, Slot } from "../partition/deadlines.js";
+import type { LeaderParts } from "../partition/leader-parts.js";
 import type { ModuleLeaderships } from "../partition/module-leaderships.js";
 import type { TrafficCounters } from "../partition/partition-traffic.js";
 import type { RefusedBatches } from "../producers/refused-batches.js";
@@ -33,11 +33,11 @@ import type { LocalTransactions } from "../transactions/local-transactions.js";
 import type { AdmittedTransaction } from "../transactions/transactions-port.js";
 import { checkBatch, checkOnlyValuesLarge, omitsLargestTimestamp } from "./check-batch.js";
 import { checkRoom, type RoomOptions } from "./check-room.js";
-import { refusalForSubscribers } from "./for-subscribers.js";
 import type { InflightBytes } from "./inflight-bytes.js";
+import { changesOrder } from "./subscribers.js";
 
 export interface ProduceOptions extends ConfirmOptions, RoomOptions {
-  readonly view: Pick<ClusterView, "featureLevel" | "mqtt" | "ready" | "self" | "topic">;
+  readonly view: Pick<ClusterView, "featureLevel" | "ready" | "self" | "topic">;
   readonly mergers: BatchMergers;
   readonly inflight: InflightBytes;
   readonly clock: Clock;
@@ -48,8 +48,7 @@ export interface ProduceOptions extends ConfirmOptions, RoomOptions {
   readonly refusedBatches: RefusedBatches;
   readonly records: RecordCodec;
   readonly time: ClusterTime;
-  /** The setting `mqtt.strictMessages`. */
-  readonly strictMqttMessages: boolean;
+  readonly parts: Pick<LeaderParts, "subscribers">;
   /** Called for each committed batch, with the time from its admission to its commit. */
   readonly onCommitted: (bytes: number, tookMs: number) => void;
   readonly recordBytesMax: number;
@@ -95,7 +94,7 @@ export function produce(options: ProduceOptions, given: PreparedRequest, answer:
   let request = given;
   let admitted: Admitted;
   try {
-    if (given.jobs !== undefined) request = withMqttRules(options, given);
+    if (given.jobs !== undefined) request = withSubscriberRules(options, given);
     admitted = admit(options, request, transaction);
   } catch (thrown) {
     if (thrown instanceof InvariantError) throw thrown;
@@ -177,12 +176,13 @@ const withDuplicates = (result: ProduceResult, duplicates: readonly Duplicate[] 
   duplicates === undefined || duplicates.length === 0 ? result : { ...result, duplicates };
 
 /** A refusal waits for the check of the sequence, because the batch may have been written before its topic was mapped. */
-function withMqttRules(options: ProduceOptions, request: PreparedRequest): RuledRequest {
-  if (!options.strictMqttMessages || !isSourceTopic(options.view.mqtt, request.topic)) return request;
+function withSubscriberRules(options: ProduceOptions, request: PreparedRequest): RuledRequest {
+  const { subscribers } = options.parts;
+  if (subscribers?.guards(request.topic) !== true) return request;
   const nowMs = options.time.now().latestMs;
   if (!request.jobs?.some((job) => job.options !== null && changesOrder(job.options, nowMs))) return request;
   checkForTopic(options, request.batch, options.partitions.serving(request).topic.settings);
-  const refusalIfNew = refusalForSubscribers(options, request, nowMs);
+  const refusalIfNew = subscribers.batchRefusal(request, nowMs);
   return refusalIfNew === undefined ? request : { ...request, refusalIfNew };
 }
 

@@ -1,9 +1,5 @@
 import type { NodeId } from "../../../base/ids.js";
 import type { Clock, Logger, Random } from "../../../base/ports.js";
-import { amqpAdmin } from "../../../protocols/amqp/state/amqp-admin.js";
-import type { AmqpAdmin } from "../../../protocols/amqp/state/amqp-info.js";
-import { mqttAdmin } from "../../../protocols/mqtt/state/mappings/mqtt-admin.js";
-import type { MqttAdmin } from "../../../protocols/mqtt/state/mappings/mqtt-info.js";
 import type { ReplicaManager } from "../../replica/replica-ports.js";
 import type { AccessAdmin } from "../access-info.js";
 import type { BalanceAdmin } from "../balance-info.js";
@@ -13,6 +9,7 @@ import type { MetadataMachine } from "../metadata/metadata-machine.js";
 import type { MovesAdmin } from "../move-info.js";
 import type { ReportMoves } from "../moves/move-report.js";
 import type { QueuesAdmin } from "../queue-info.js";
+import type { SectionsAdmin } from "../section-info.js";
 import type { ClusterAdmin, TopicPartition, TopicSettings } from "../view.js";
 import { accessAdmin } from "./access-admin.js";
 import { balanceAdmin } from "./balance-admin.js";
@@ -23,6 +20,7 @@ import { movesAdmin } from "./moves-admin.js";
 import { type ProducerNamesAdmin, producersAdmin } from "./producers-admin.js";
 import { queuesAdmin } from "./queues-admin.js";
 import { type QuorumAdmin, quorumAdmin } from "./quorum-admin.js";
+import { sectionsAdmin } from "./sections-admin.js";
 import { topicsAdmin } from "./topics-admin.js";
 import { transferLeader } from "./transfer-leader.js";
 
@@ -50,8 +48,7 @@ export type Controller = ClusterAdmin &
   BalanceAdmin &
   QueuesAdmin &
   AccessAdmin &
-  AmqpAdmin &
-  MqttAdmin &
+  SectionsAdmin &
   QuorumAdmin &
   ProducerNamesAdmin &
   ReturnType<typeof groupsAdmin>;
@@ -71,8 +68,7 @@ export function createController(options: ControllerOptions): Controller {
     ...groupsAdmin(leader, options),
     ...queuesAdmin(leader, options),
     ...accessAdmin(leader, options),
-    ...amqpAdmin(leader, options),
-    ...mqttAdmin(leader, options),
+    ...sectionsAdmin(leader, options),
     ...quorumAdmin(leader, options.view.self),
     transferLeader: (at: TopicPartition, to: NodeId) => transferLeader(options, at, to),
   };

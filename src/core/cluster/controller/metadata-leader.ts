@@ -5,6 +5,7 @@ import { EntryKind, type Replica } from "../../replica/replica-ports.js";
 import { encodeCommand } from "../metadata/metadata-command.js";
 import type { Expectation } from "../metadata/metadata-machine.js";
 import type { CommandResult, MetadataCommand } from "../metadata/metadata-sections.js";
+import type { CommandOf, ResultOf, SectionKey } from "../metadata/section-key.js";
 import type { ClusterView } from "../view.js";
 import type { ControllerOptions } from "./controller.js";
 
@@ -49,13 +50,22 @@ export class MetadataLeader {
    * @throws QuireError the refusal of the command; an error of `check` or `Replica.propose`; WRITE_OUTCOME_UNKNOWN if the command is committed, but its result
    * is unknown
    */
-  async propose<Command extends MetadataCommand>(command: Command): Promise<CommandResult<Command["kind"]>> {
+  propose<Command extends MetadataCommand>(command: Command): Promise<CommandResult<Command["kind"]>> {
+    return this.#propose(command);
+  }
+
+  /** Like `propose`, for a command of a protocol's section. The key gives the types. */
+  proposeTo<Section extends object>(_key: SectionKey<Section>, command: CommandOf<Section> & { readonly kind: string }): Promise<ResultOf<Section>> {
+    return this.#propose(command);
+  }
+
+  async #propose<Result>(command: { readonly kind: string }): Promise<Result> {
     const replica = this.check();
     const { machine } = this.#options;
     return new Promise((resolve, reject) => {
       let expectation: Expectation | undefined;
       replica.propose(
-        { kind: EntryKind.command, body: encodeCommand(command, machine.state.sections.featureLevel.level) },
+        { kind: EntryKind.command, body: encodeCommand<typeof command>(command, machine.state.sections.featureLevel.level) },
         (done) => {
           if (expectation !== undefined) machine.forget(expectation);
           const outcome = expectation?.outcome;
@@ -69,7 +79,7 @@ export class MetadataLeader {
             );
           else if ("refusal" in outcome) reject(outcome.refusal);
           // The cast is safe, because the result is from the handler for this kind of command.
-          else resolve(outcome.result as CommandResult<Command["kind"]>);
+          else resolve(outcome.result as Result);
         },
         {
           placed: (at) => {

@@ -26,7 +26,7 @@ export const topicsAdmin = (leader: MetadataLeader, options: Options): Pick<Clus
   deleteTopic: (name, onlyId) =>
     leader.confirmRefusals(async () => {
       const { topicId } = topicOf(options.view, name);
-      const adopter = options.view.amqp.queuesOfTopic(name).find(({ ownsTopic }) => !ownsTopic);
+      const adopter = options.view.queuesOfTopic(name).find(({ ownsTopic }) => !ownsTopic);
       if (adopter !== undefined) throw partInUse(`topic ${name}`, adopter);
       await leader.propose({ kind: "delete-topic", name, ...(onlyId !== undefined && { topicId: onlyId }) });
       options.logger.info({ topic: name, topicId }, "topic deleted");
@@ -62,7 +62,7 @@ async function update(leader: MetadataLeader, options: Options, name: string, ch
   }
   checkQuorum({ n: replicas, w: writeQuorum ?? topic.writeQuorum, r: readQuorum ?? topic.readQuorum });
   if (settings !== undefined) checkTopicSettings(settings);
-  const owner = options.view.amqp.queuesOfTopic(name).find(({ ownsTopic }) => ownsTopic);
+  const owner = options.view.queuesOfTopic(name).find(({ ownsTopic }) => ownsTopic);
   checkOwnedTopicChange(owner, topic, change);
   checkSchemasChange(topic, settings);
   const updated = await leader.propose({

@@ -9,8 +9,10 @@ import type { MetadataCommand } from "./metadata-sections.js";
 const VERSION_MAX = 2;
 
 /** Encodes a command as JSON, with the version of the format as `version`. A command must not have a field with this name. */
-export const encodeCommand = (command: MetadataCommand & { readonly version?: never }, featureLevel: number = OLDEST_FEATURE_LEVEL): Buffer =>
-  Buffer.from(JSON.stringify({ ...command, version: Math.min(featureLevel, VERSION_MAX) }));
+export const encodeCommand = <Command extends { readonly kind: string } = MetadataCommand>(
+  command: NoInfer<Command> & { readonly version?: never },
+  featureLevel: number = OLDEST_FEATURE_LEVEL,
+): Buffer => Buffer.from(JSON.stringify({ ...command, version: Math.min(featureLevel, VERSION_MAX) }));
 
 /** @throws QuireError UNSUPPORTED for a version of a newer release */
 export function decodeCommand(body: Buffer): MetadataCommand {

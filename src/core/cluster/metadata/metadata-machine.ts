@@ -2,9 +2,12 @@ import { QuireError } from "../../../base/errors.js";
 import type { LogIndex } from "../../../base/ids.js";
 import { EntryKind, type Frame, type ReadDetail, type StateMachine } from "../../replica/replica-ports.js";
 import type { FoundingRecord } from "../formation/cluster-membership.js";
+import type { MetadataChange } from "./metadata-change.js";
 import { decodeCommand } from "./metadata-command.js";
-import { type MetadataChange, NO_CHANGE } from "./metadata-section.js";
+import { NO_CHANGE } from "./metadata-section.js";
 import { MetadataState } from "./metadata-state.js";
+import type { ProtocolSection } from "./protocol-sections.js";
+import type { SectionKey } from "./section-key.js";
 
 /** A command that this broker has proposed. `outcome` is set when the entry at `index` is applied. */
 export interface Expectation {
@@ -19,8 +22,8 @@ export class MetadataMachine implements StateMachine {
   readonly #watchers = new Set<(change: MetadataChange) => void>();
   readonly #expected = new Map<LogIndex, Expectation>();
 
-  constructor(founding: FoundingRecord) {
-    this.state = new MetadataState(founding);
+  constructor(founding: FoundingRecord, protocols?: readonly SectionKey<ProtocolSection>[]) {
+    this.state = new MetadataState(founding, protocols);
   }
 
   /**
@@ -51,6 +54,7 @@ export class MetadataMachine implements StateMachine {
     this.#notify(change);
   }
 
+  /** Unused sections of protocols are left out of snapshots, so the blank one is the same in every build. */
   blank(): Buffer {
     return new MetadataState(this.state.founding).snapshot();
   }

@@ -1,25 +1,5 @@
-import type { ReplicaSetId } from "../../../base/ids.js";
-import type { AmqpChange } from "../../../protocols/amqp/state/amqp-info.js";
+import type { MetadataChange } from "./metadata-change.js";
 import type { MetadataSections } from "./metadata-sections.js";
-
-/**
- * The changes that a command or a snapshot has made to the metadata. With this information, watchers need not examine the whole metadata after each command.
- */
-export interface MetadataChange {
-  /**
-   * Whether a snapshot has replaced the whole state. If so, `replicaSets` and `topics` are empty, and `groups` names all groups of the former and the new
-   * state.
-   */
-  readonly all: boolean;
-  readonly brokers: boolean;
-  readonly replicaSets: readonly ReplicaSetId[];
-  /** Names of topics that were created, changed or deleted. */
-  readonly topics: readonly string[];
-  /** Names of consumer groups that were created, changed or deleted. */
-  readonly groups: readonly string[];
-  /** Absent means none. */
-  readonly amqp?: readonly AmqpChange[];
-}
 
 export const NO_CHANGE: MetadataChange = { all: false, brokers: false, replicaSets: [], topics: [], groups: [] };
 

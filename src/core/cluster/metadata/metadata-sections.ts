@@ -1,21 +1,20 @@
-import { AmqpObjects } from "../../../protocols/amqp/state/amqp-objects.js";
-import { MqttMappings } from "../../../protocols/mqtt/state/mappings/mqtt-mappings.js";
 import type { FoundingRecord } from "../formation/cluster-membership.js";
 import { Access } from "./access.js";
 import { Balance } from "./balance.js";
 import { Brokers } from "./brokers.js";
 import { ClusterFeatureLevel } from "./cluster-feature-level.js";
 import { ConsumerGroups } from "./consumer-groups.js";
-import type { Applied, ApplyContext } from "./metadata-section.js";
 import { Moves } from "./moves.js";
 import { Producers } from "./producers.js";
+import { type ProtocolSection, ProtocolSections } from "./protocol-sections.js";
 import { Queues } from "./queues.js";
 import { ReplicaIds } from "./replica-ids.js";
+import type { CommandOf, ResultOf, SectionKey } from "./section-key.js";
 import { StoreSection } from "./store-section.js";
 import { Topics } from "./topics.js";
 
 /** Creates all sections of the cluster metadata, in their order in a snapshot. A new kind of metadata needs a file with its section, and a line here. */
-export const createSections = (founding: FoundingRecord) => ({
+export const createSections = (founding: FoundingRecord, protocols: readonly SectionKey<ProtocolSection>[]) => ({
   featureLevel: new ClusterFeatureLevel(founding),
   replicaIds: new ReplicaIds(founding),
   brokers: new Brokers(founding),
@@ -26,24 +25,16 @@ export const createSections = (founding: FoundingRecord) => ({
   access: new Access(),
   moves: new Moves(),
   balance: new Balance(),
-  amqp: new AmqpObjects(),
-  mqtt: new MqttMappings(),
+  protocols: new ProtocolSections(protocols),
   store: new StoreSection(),
 });
 export type MetadataSections = ReturnType<typeof createSections>;
-
-type HandlersOf<Section> = Section extends { readonly commands: infer Commands } ? Commands[keyof Commands] : never;
-type Handler = HandlersOf<MetadataSections[keyof MetadataSections]>;
-type ResultOf<OneHandler, Kind> = OneHandler extends (command: infer Command, context: ApplyContext) => Applied<infer Result>
-  ? Command extends { readonly kind: Kind }
-    ? Result
-    : never
-  : never;
+type AnySection = MetadataSections[keyof MetadataSections];
 
 /**
- * A command that changes the cluster metadata. It is the body of an entry of kind `command`. It is checked when it is applied, because other commands may have
+ * A command of the core that changes the cluster metadata. It is the body of an entry of kind `command`. It is checked when it is applied, because other commands may have
  * changed the metadata since it was proposed. Random values, such as topic ids and placements, are part of the command, so that every broker applies the same
  * values.
  */
-export type MetadataCommand = Parameters<Handler>[0];
-export type CommandResult<Kind extends MetadataCommand["kind"]> = ResultOf<Handler, Kind>;
+export type MetadataCommand = CommandOf<AnySection>;
+export type CommandResult<Kind extends MetadataCommand["kind"]> = ResultOf<AnySection, Kind>;

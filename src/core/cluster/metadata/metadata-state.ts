@@ -8,6 +8,8 @@ import { unknownCommand } from "./metadata-command.js";
 import type { Applied, MetadataSection } from "./metadata-section.js";
 import { createSections, type MetadataCommand, type MetadataSections } from "./metadata-sections.js";
 import { everyReplica, quorumsOf } from "./partition-move.js";
+import type { ProtocolSection } from "./protocol-sections.js";
+import type { SectionKey } from "./section-key.js";
 
 /** The version of snapshots at feature level 1. Release 0.1.0 can read only this version. */
 const VERSION_AT_LEVEL_1 = 1;
@@ -18,15 +20,18 @@ export type TargetConfiguration = Omit<Configuration, "incoming">;
 
 /**
  * The state of the cluster metadata, with a section for each kind of metadata. The same founding record and the same commands give the same state on every
- * broker.
+ * broker. `Own` types further commands, which belong to a protocol.
  */
-export class MetadataState {
+export class MetadataState<Own extends { readonly kind: string } = never> {
   readonly founding: FoundingRecord;
+  readonly #protocols: readonly SectionKey<ProtocolSection>[];
   #sections: MetadataSections;
 
-  constructor(founding: FoundingRecord) {
+  /** @param protocols the sections of the installed protocols, in their order in a snapshot */
+  constructor(founding: FoundingRecord, protocols: readonly SectionKey<ProtocolSection>[] = []) {
+    this.#protocols = protocols;
     this.founding = founding;
-    this.#sections = createSections(founding);
+    this.#sections = createSections(founding, protocols);
   }
 
   /** The present sections. The next `restore` replaces them, so callers must not keep them. */
@@ -39,7 +44,7 @@ export class MetadataState {
    * @param index the log index of the command
    * @throws QuireError if the command is refused; UNSUPPORTED for a command of a newer release. The state is then unchanged
    */
-  apply(command: MetadataCommand, acceptedTimeMs?: number, index = 0): Applied {
+  apply(command: MetadataCommand | Own, acceptedTimeMs?: number, index = 0): Applied {
     const sections = this.#sections;
     for (const { commands } of Object.values<MetadataSection>(sections)) {
       const apply = Object.hasOwn(commands, command.kind) ? commands[command.kind] : undefined;
@@ -55,7 +60,7 @@ export class MetadataState {
     return Buffer.from(JSON.stringify(Object.assign({ version, clusterId: this.founding.clusterId }, ...saved)));
   }
 
-  /** @throws QuireError UNSUPPORTED for a snapshot of a newer release, CLUSTER_MISMATCH for a snapshot of another cluster. The state is then unchanged */
+  /** @throws QuireError UNSUPPORTED for a snapshot of a newer release or with a missing protocol, CLUSTER_MISMATCH for a snapshot of another cluster. The state is then unchanged */
   restore(bytes: Buffer): void {
     const snapshot = JSON.parse(bytes.toString());
     const { version, clusterId } = snapshot;
@@ -64,7 +69,7 @@ export class MetadataState {
     }
     if (clusterId !== this.founding.clusterId)
       throw new QuireError("CLUSTER_MISMATCH", `the snapshot of the metadata is of cluster ${clusterId}, not of ${this.founding.clusterId}`);
-    const sections = createSections(this.founding);
+    const sections = createSections(this.founding, this.#protocols);
     for (const section of Object.values(sections)) section.restore(snapshot);
     this.#sections = sections;
   }

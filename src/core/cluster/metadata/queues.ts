@@ -81,7 +81,7 @@ export class Queues implements MetadataSection, QueuesView {
     "configure-share-group": (command: ConfigureShareGroup): Applied<QueueChange> => this.#configureShareGroup(command),
     "delete-queue": ({ topic, name }: DeleteQueue, { sections }: ApplyContext): Applied<QueueChange> => {
       const group = this.#groups.find(topic, name);
-      const ofAmqp = group?.amqp && sections.amqp.deletingGroup(group);
+      const ofAmqp = group?.amqp && sections.protocols.deletingGroup(group);
       return { result: this.#remove(this.#groups, topic, name, queueNotFound).result, change: { ...NO_CHANGE, ...ofAmqp } };
     },
     "set-schedule": (command: SetSchedule, { sections }: ApplyContext): Applied<QueueChange> => this.#store(this.#schedules, this.scheduled(command, sections)),

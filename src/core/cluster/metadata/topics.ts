@@ -7,7 +7,8 @@ import { topicNotFound } from "../../../base/refusals.js";
 import { kafkaConfigsAfter } from "../../../base/topics/kafka-configs.js";
 import { checkQuorum } from "../../../base/topics/quorum-settings.js";
 import type { TopicInfo, TopicSettings, TopicSpec } from "../view.js";
-import { type Applied, type ApplyContext, type MetadataChange, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
+import type { MetadataChange } from "./metadata-change.js";
+import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "./metadata-section.js";
 import type { MetadataSections } from "./metadata-sections.js";
 import { everyReplica, quorumsOf, resized, type StoredMove } from "./partition-move.js";
 import { createPartitions, type PartitionRow, partitionOf, replaceReplica, rowOf, type StoredPartition } from "./partitions.js";
@@ -145,7 +146,7 @@ export class Topics implements MetadataSection {
     const assignments = createPartitions({ first: 0, placements, quorums: spec }, sections.replicaIds);
     const topic: StoredTopic = { ...spec, topicId, createdMs: acceptedTimeMs, version: 1, partitions: assignments.length, assignments, ...attached?.fields };
     this.#set(topic);
-    sections.mqtt.topicCreated(topic);
+    sections.protocols.topicCreated(topic);
     if (attached !== undefined) sections.store.topicAttached(topic);
     return { result: topic, change: changeOf(topic) };
   }
@@ -185,11 +186,12 @@ export class Topics implements MetadataSection {
   }
 
   /** Deletes a topic. Its name can be used again immediately. Its ids are never used again, so replicas that have not been removed from disk yet do no harm. */
-  #delete({ name, topicId, ifReadOnly }: DeleteTopic, { groups, queues, amqp, mqtt, store }: MetadataSections): Applied<undefined> {
+  #delete({ name, topicId, ifReadOnly }: DeleteTopic, { groups, queues, protocols, store }: MetadataSections): Applied<undefined> {
     const topic = this.#get(name);
     if (topicId !== undefined && topicId !== topic.topicId) throw topicNotFound(name);
     if (ifReadOnly && !topic.isReadOnly) throw topicExists(topic, topic);
-    mqtt.releaseTopic(name);
+    const refusal = protocols.deletionRefusal(name);
+    if (refusal !== undefined) throw refusal;
     this.#topics.delete(name);
     const change = changeOf(topic);
     for (const id of change.replicaSets) {
@@ -198,7 +200,7 @@ export class Topics implements MetadataSection {
     }
     queues.topicDeleted(name);
     store.topicDeleted(topic);
-    return { result: undefined, change: { ...change, ...amqp.topicDeleted(name), groups: groups.releaseDeleted(change.replicaSets) } };
+    return { result: undefined, change: { ...change, ...protocols.topicDeleted(name), groups: groups.releaseDeleted(change.replicaSets) } };
   }
 
   /** Two topics with one id would write into one folder. */

@@ -2,6 +2,7 @@ import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import type { Listener, ListenerParts, SocketListener } from "../../../server/listener/listener.js";
 import { amqpMetrics } from "../model/amqp-metrics.js";
 import type { AmqpView } from "../state/amqp-info.js";
+import { amqpOf } from "../state/local-amqp.js";
 import { createParts } from "./channel/create-parts.js";
 import type { AmqpEdge } from "./connection/amqp-edge.js";
 import { Connection } from "./connection/connection.js";
@@ -28,7 +29,7 @@ export class AmqpListener implements Listener {
   constructor(options: AmqpListenerOptions) {
     const { port, sockets, routing, logger, metrics, settings: identity } = options;
     const connections = this.#connections;
-    this.#stored = routing.view.amqp;
+    this.#stored = amqpOf(routing.view);
     const own = {
       serverProperties: serverPropertiesOf(identity, routing.view.clusterId),
       budget: new InputBudget(sockets.budget),

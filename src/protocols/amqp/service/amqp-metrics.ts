@@ -5,6 +5,7 @@ import type { QueueGroupReport } from "../../../server/statistics/broker-report.
 import type { MeasuredQueue } from "../../../server/statistics/queue-meter.js";
 import { amqpMetrics } from "../model/amqp-metrics.js";
 import { isBuiltIn } from "../model/descriptions.js";
+import { amqpOf } from "../state/local-amqp.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 
 const STATES: Readonly<Record<string, (report: QueueGroupReport) => number>> = {
@@ -17,16 +18,28 @@ const STATES: Readonly<Record<string, (report: QueueGroupReport) => number>> = {
 export function addAmqpMetrics(brokerMetrics: Metrics, { view, amqp }: AmqpRouting, measured: () => readonly MeasuredQueue[]): void {
   const metrics = metricsOf(brokerMetrics, amqpMetrics);
   metrics.gauge("quire_amqp_objects", (each) => {
-    if (view.amqp.version === 0 && amqp.temporary.list("/").length === 0) return;
-    const vhosts = view.amqp.vhosts();
+    if (amqpOf(view).version === 0 && amqp.temporary.list("/").length === 0) return;
+    const vhosts = amqpOf(view).vhosts();
     const total = (list: (vhost: string) => readonly unknown[]): number => sumOf(vhosts, (vhost) => list(vhost).length);
     const counts = {
       vhost: vhosts.length,
-      policy: total((vhost) => view.amqp.policies(vhost)),
-      exchange: total((vhost) => view.amqp.exchanges(vhost).filter((exchange) => !isBuiltIn(exchange))),
-      binding: total((vhost) => view.amqp.bindings(vhost)) + total((vhost) => amqp.temporary.bindings(vhost)),
-      stored_queue: total((vhost) => view.amqp.queues(vhost).filter(({ group }) => group !== undefined)),
-      stream: total((vhost) => view.amqp.queues(vhost).filter(({ group }) => group === undefined)),
+      policy: total((vhost) => amqpOf(view).policies(vhost)),
+      exchange: total((vhost) =>
+        amqpOf(view)
+          .exchanges(vhost)
+          .filter((exchange) => !isBuiltIn(exchange)),
+      ),
+      binding: total((vhost) => amqpOf(view).bindings(vhost)) + total((vhost) => amqp.temporary.bindings(vhost)),
+      stored_queue: total((vhost) =>
+        amqpOf(view)
+          .queues(vhost)
+          .filter(({ group }) => group !== undefined),
+      ),
+      stream: total((vhost) =>
+        amqpOf(view)
+          .queues(vhost)
+          .filter(({ group }) => group === undefined),
+      ),
       temporary_queue: total((vhost) => amqp.temporary.list(vhost)),
     };
     for (const [kind, count] of Object.entries(counts)) each(count, { kind });

@@ -1,6 +1,7 @@
 import type { IdSource } from "../../../server/routing/transactions/transaction-steps.js";
 import { queueRulesOf, queueTypeOf } from "../model/queue-rules.js";
 import type { AmqpView } from "../state/amqp-info.js";
+import { amqpOf } from "../state/local-amqp.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 import { AmqpTransactions } from "./amqp-transactions.js";
 import type { StoredTopology, TemporaryQueues } from "./temporary/temporary-port.js";
@@ -18,7 +19,7 @@ export interface AmqpParts {
 }
 
 export function createAmqpParts(routing: AmqpRouting, producerIds: IdSource): AmqpParts {
-  const temporary = createTemporaryQueues(routing, storedTopologyOf(routing.view.amqp));
+  const temporary = createTemporaryQueues(routing, storedTopologyOf(amqpOf(routing.view)));
   return {
     topology: new LocalTopology(routing, temporary),
     calls: defineAmqpCalls(routing),

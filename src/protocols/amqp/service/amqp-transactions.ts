@@ -14,6 +14,7 @@ import { WholeTransactions } from "../../../server/routing/transactions/whole-tr
 import type { SessionCall } from "../../../server/security/session-call.js";
 import { amqpLimits } from "../model/amqp-limits.js";
 import { amqpQueueNotFound, preconditionFailed } from "../model/amqp-refusals.js";
+import { amqpOf } from "../state/local-amqp.js";
 import type { AmqpQueue, Published } from "./amqp-queue.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 import { topicCall } from "./own-call.js";
@@ -91,7 +92,7 @@ export class AmqpTransactions {
     const byTopic = new Map<string, PlainRecord[]>();
     const topicIds = new Map<string, string | undefined>();
     for (const [queue, messages] of copies) {
-      const info = routing.amqp.topology.queue(queue.spec) === queue ? routing.view.amqp.queue(queue.spec) : undefined;
+      const info = routing.amqp.topology.queue(queue.spec) === queue ? amqpOf(routing.view).queue(queue.spec) : undefined;
       if (info === undefined && (wasBehind || queue.wasDeletedEmpty === true)) throw amqpQueueNotFound(queue.spec);
       if (info === undefined) continue;
       topicIds.set(info.topic, routing.view.topic(info.topic)?.topicId);

@@ -8,11 +8,11 @@ import type { PlainRecord } from "../../../server/routing/append.js";
 import { write } from "../../../server/routing/streams/write.js";
 import { NO_QUOTA } from "../../../server/security/quotas/call-quota.js";
 import type { SessionCall } from "../../../server/security/session-call.js";
-import { isSourceTopic, orderRefusal } from "../../mqtt/model/subscriber-options.js";
 import { recordOfMessage } from "../model/message-record.js";
 import { levelOf } from "../model/priority-level.js";
 import { bytesOf } from "../model/short-text.js";
 import type { StoredQueueInfo } from "../model/topology.js";
+import { amqpOf } from "../state/local-amqp.js";
 import { NO_REFUSALS, type Published, type Refusals } from "./amqp-queue.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 import { hasLeftMqtt } from "./dead-letters/has-left-mqtt.js";
@@ -42,7 +42,8 @@ export async function publishToTopic(
   const records = recordsFor(routing, queue, messages);
   const topic = routing.view.topic(queue.topic);
   // Dead letters are not checked earlier, and the leader refuses a write as a whole.
-  const isOneByOne = isSourceTopic(routing.view.mqtt, queue.topic) && messages.some((each) => topicRefusal(routing, queue, each) !== undefined);
+  const isOneByOne =
+    routing.dataPlane.parts.subscribers?.guards(queue.topic) === true && messages.some((each) => topicRefusal(routing, queue, each) !== undefined);
   const bytesMax = isOneByOne ? 0 : Math.min(WRITE_BYTES, topic?.settings.batchBytesMax ?? WRITE_BYTES);
   const refusals = new Map<number, QuireError>();
   const wasCurrent = routing.amqp.topology.isCurrent;
@@ -59,7 +60,7 @@ export async function publishToTopic(
     }),
   );
   if (refusals.size === 0) return NO_REFUSALS;
-  if (wasCurrent && routing.view.amqp.queue(queue)?.id !== queue.id) return refuseAll(refusals.keys(), refusalAfterDeletion?.());
+  if (wasCurrent && amqpOf(routing.view).queue(queue)?.id !== queue.id) return refuseAll(refusals.keys(), refusalAfterDeletion?.());
   if (queue.rules.overflow === "reject-publish-dlx") await deadLetterOverflow(routing, queue, messages, refusals);
   return refusals;
 }
@@ -76,33 +77,35 @@ async function deadLetterOverflow(
 ): Promise<void> {
   const positions = [...messages.keys()].filter((position) => refusals.get(position)?.reason === "QUEUE_FULL");
   const letters = positions.map((position) => ({ message: (messages[position] as Published).message, reason: "maxlen" as const }));
-  const current = routing.view.amqp.queue(queue) ?? queue;
+  const current = amqpOf(routing.view).queue(queue) ?? queue;
   const failures = await sendDeadLetters(routing, current, current.rules, letters).catch(
     (thrown) => new Map(positions.map((_, at) => [at, toQuireError(thrown)])),
   );
   for (const [at, error] of failures) refusals.set(positions[at] as number, error);
 }
 
-export function recordsFor({ view }: AmqpRouting, queue: StoredQueueInfo, messages: readonly Published[]): PlainRecord[] {
+export function recordsFor(routing: AmqpRouting, queue: StoredQueueInfo, messages: readonly Published[]): PlainRecord[] {
+  const { view, dataPlane } = routing;
   const topic = queue.ownsTopic ? undefined : view.topic(queue.topic);
   // In a topic of MQTT, the key is the name under which devices get the message.
-  const isMapped = isSourceTopic(view.mqtt, queue.topic);
+  const isMapped = dataPlane.parts.subscribers?.reads(queue.topic) === true;
   const isKeyed = isMapped || (topic !== undefined && (topic.partitions > 1 || compactionOf(topic.settings) !== undefined));
   return messages.map((published) => {
     const { value, headers } = published.record ?? recordOfMessage(published.message);
     const { routingKey } = published.message;
     // A stream ignores the options, but its topic may have queue groups too.
     const job = jobOf(queue, published);
-    const hasKey = isKeyed && routingKey !== "" && !(isMapped && hasLeftMqtt(view, queue.vhost, published.message));
+    const hasKey = isKeyed && routingKey !== "" && !(isMapped && hasLeftMqtt(routing, queue.vhost, published.message));
     return hasKey ? { key: bytesOf(routingKey), value, headers, job } : { value, headers, job };
   });
 }
 
 /** Implements `AmqpQueue.refusalOf`. */
-export function topicRefusal({ view, time, mqttBroker }: AmqpRouting, queue: StoredQueueInfo, published: Published): QuireError | undefined {
-  const job = isSourceTopic(view.mqtt, queue.topic) && mqttBroker.strictMessages ? jobOf(queue, published) : null;
-  if (job === null || hasLeftMqtt(view, queue.vhost, published.message)) return undefined;
-  return orderRefusal(view.mqtt, { topic: queue.topic, key: bytesOf(published.message.routingKey), nowMs: time.now().latestMs }, job);
+export function topicRefusal(routing: AmqpRouting, queue: StoredQueueInfo, published: Published): QuireError | undefined {
+  const { subscribers } = routing.dataPlane.parts;
+  const job = subscribers?.guards(queue.topic) === true ? jobOf(queue, published) : null;
+  if (job === null || hasLeftMqtt(routing, queue.vhost, published.message)) return undefined;
+  return subscribers?.orderRefusal({ topic: queue.topic, key: bytesOf(published.message.routingKey), nowMs: routing.time.now().latestMs }, job);
 }
 
 function jobOf({ rules }: StoredQueueInfo, { message: { properties }, delayMs }: Published): JobOptions | null {

@@ -1,42 +1,44 @@
 import { AMQP_LEVEL } from "../../../base/feature-level.js";
+import type { Clock, Random } from "../../../base/ports.js";
 import { majority } from "../../../base/topics/quorum-settings.js";
-import { commitAnnouncer } from "../../../core/cluster/controller/commit-announcer.js";
-import type { ControllerOptions } from "../../../core/cluster/controller/controller.js";
-import type { MetadataLeader } from "../../../core/cluster/controller/metadata-leader.js";
 import { candidatesFor, defaultReplicas, place } from "../../../core/cluster/controller/placement.js";
+import type { SectionsAdmin } from "../../../core/cluster/section-info.js";
+import type { ClusterView, TopicSettings } from "../../../core/cluster/view.js";
 import { amqpNotEnabled } from "../model/amqp-refusals.js";
 import type { AmqpAdmin } from "./amqp-info.js";
+import { AmqpObjects } from "./amqp-objects.js";
 import { checkPolicyPattern } from "./policy-table.js";
 import type { NewTopic } from "./queue-storage.js";
 
-type Options = Pick<ControllerOptions, "view" | "topicDefaults" | "clock" | "random">;
+interface Options {
+  readonly view: ClusterView;
+  readonly operationsAdmin: SectionsAdmin;
+  readonly clock: Clock;
+  readonly random: Random;
+}
 
-export function amqpAdmin(leader: MetadataLeader, options: Options): AmqpAdmin {
-  const { view } = options;
+export function amqpAdmin(options: Options): AmqpAdmin {
+  const { view, operationsAdmin } = options;
   let rotation = 0;
-  const announceCommit = commitAnnouncer(leader, options.clock);
   return {
-    async changeAmqp(command) {
-      const outcome = await leader.confirmRefusals(() => {
+    changeAmqp: (command) =>
+      operationsAdmin.changeSection(AmqpObjects, (topicDefaults) => {
         if (view.featureLevel < AMQP_LEVEL) throw amqpNotEnabled(view.featureLevel);
         // A pattern that does not compile would stop every broker that applies the command.
         if (command.kind === "set-policy") checkPolicyPattern(command.policy);
-        if (command.kind !== "declare-amqp-queue") return leader.propose(command);
+        if (command.kind !== "declare-amqp-queue") return command;
         const { topic } = command;
-        return leader.propose({ ...command, topic: "mayNameTopic" in topic ? { ...topic, ...newTopic(options, rotation++) } : topic });
-      });
-      announceCommit();
-      return outcome;
-    },
+        return { ...command, topic: "mayNameTopic" in topic ? { ...topic, ...newTopic(options, topicDefaults, rotation++) } : topic };
+      }),
     async newestAmqpVersion() {
-      await leader.check().readIndex();
-      return view.amqp.version;
+      await operationsAdmin.newestMetadataIndex();
+      return view.section(AmqpObjects).version;
     },
   };
 }
 
 /** The brokers take turns. Counting their loads would visit every partition for each queue, and would place queues that are declared together alike. */
-function newTopic({ view, topicDefaults, clock, random }: Options, rotation: number): Omit<NewTopic, "mayNameTopic"> {
+function newTopic({ view, clock, random }: Options, topicDefaults: TopicSettings, rotation: number): Omit<NewTopic, "mayNameTopic"> {
   const replicas = defaultReplicas(view);
   const candidates = candidatesFor(replicas, {
     brokers: () => view.brokers(),

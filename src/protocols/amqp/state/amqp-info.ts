@@ -1,5 +1,6 @@
 /** The virtual hosts of AMQP and their stored objects in the cluster metadata, and the ports to read and change them. Temporary queues are not stored. */
 import type { Authors } from "../../../base/access/authors.js";
+import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
 import type { Packed } from "../model/packed.js";
 import type { PolicyTarget } from "../model/policy-definition.js";
 import type { AmqpName, AmqpQueueSpec, BindingSpec, ExchangeInfo, ExchangeSpec, FormerTtl, PolicySpec, QueueType, StoredQueueInfo } from "../model/topology.js";
@@ -19,6 +20,11 @@ export type AmqpChange =
   | { readonly kind: "exchange"; readonly exchange: ExchangeInfo; readonly isDeleted: boolean }
   | { readonly kind: "queue"; readonly queue: StoredQueueInfo; readonly isDeleted: boolean; readonly wasEmpty?: true }
   | { readonly kind: "binding"; readonly binding: StoredBinding; readonly isDeleted: boolean };
+
+export interface AmqpMetadataChange extends MetadataChange {
+  /** Absent means none. */
+  readonly amqp?: readonly AmqpChange[];
+}
 
 /** The virtual host `/` and the exchanges `amq.*` of each virtual host exist without a declaration. Lists are empty for an unknown virtual host. */
 export interface AmqpView {

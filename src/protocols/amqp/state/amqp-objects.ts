@@ -1,6 +1,8 @@
 import { authorsIn } from "../../../base/access/authors.js";
 import { ADOPTED_TOPICS_LEVEL, AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
-import { type Applied, type ApplyContext, type MetadataChange, type MetadataSection, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.js";
+import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
+import { type Applied, type ApplyContext, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.js";
+import type { ProtocolSection } from "../../../core/cluster/metadata/protocol-sections.js";
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
 import { amqpLimits } from "../model/amqp-limits.js";
 import { amqpQueueNotFound, describeObject, exchangeNotFound, preconditionFailed } from "../model/amqp-refusals.js";
@@ -11,7 +13,7 @@ import type { PolicyTarget } from "../model/policy-definition.js";
 import { checkSameQueue, queueRulesOf, queueTypeOf } from "../model/queue-rules.js";
 import { ttlPeriodsOf, withFormerTtls } from "../model/queue-ttl.js";
 import type { BindingSpec, ExchangeInfo, ExchangeSpec, FormerTtl, PolicySpec, QueueType, StoredQueueInfo } from "../model/topology.js";
-import type { AmqpChange, AmqpCommand, AmqpOutcome, DeclareAmqpQueue, ExistingTopic, StoredBinding } from "./amqp-info.js";
+import type { AmqpChange, AmqpCommand, AmqpMetadataChange, AmqpOutcome, DeclareAmqpQueue, ExistingTopic, StoredBinding } from "./amqp-info.js";
 import { AmqpStore, exceeded, type Vhost } from "./amqp-store.js";
 import { revised } from "./policy-table.js";
 import { adoptStorage, createStorage, deleteStorage, type NewTopic, updateStorage } from "./queue-storage.js";
@@ -56,7 +58,8 @@ function backlogTtls(table: FieldTable, topic: CreateAmqpQueue["topic"], { secti
  * The virtual hosts of AMQP with their exchanges, stored queues, bindings and policies. A queue exists exactly as long as its topic and its group. The cost of a
  * command depends on the objects that it changes, except that a policy is compared with every queue of its virtual host.
  */
-export class AmqpObjects implements MetadataSection {
+export class AmqpObjects implements ProtocolSection {
+  static readonly field = "amqp";
   #store = new AmqpStore();
   /** Exchanges and queues share this counter. */
   #nextId = 1;
@@ -113,7 +116,7 @@ export class AmqpObjects implements MetadataSection {
   }
 
   /** Deletes the queues of a topic that was deleted. */
-  topicDeleted(topic: string): Pick<MetadataChange, "amqp"> {
+  topicDeleted(topic: string): Pick<AmqpMetadataChange, "amqp"> {
     for (const queue of this.queuesOfTopic(topic)) this.#store.deleteQueue(queue);
     return this.#takeChanges();
   }
@@ -122,7 +125,7 @@ export class AmqpObjects implements MetadataSection {
    * Deletes the queue that a group serves, before the group is deleted. The controller refuses such a command, but the logs of release 0.3.0 may have it.
    * @throws QuireError PRECONDITION_FAILED if the queue owns its topic, because the right to delete a group must not delete a topic
    */
-  deletingGroup({ name, topic, amqp: served }: QueueGroupInfo): Pick<MetadataChange, "amqp"> {
+  deletingGroup({ name, topic, amqp: served }: QueueGroupInfo): Pick<AmqpMetadataChange, "amqp"> {
     const queue = served && this.vhosts.get(served.vhost)?.queues.get(served.name);
     if (queue?.ownsTopic === true) {
       throw preconditionFailed(`queue group ${name} serves the AMQP ${describeObject("queue", queue)}; delete that queue, or the topic ${topic}`, queue);
@@ -294,7 +297,7 @@ export class AmqpObjects implements MetadataSection {
     return { amqp };
   }
 
-  #applied(elsewhere: readonly MetadataChange[]): Applied<AmqpOutcome> {
+  #applied(elsewhere: readonly AmqpMetadataChange[]): Applied<AmqpOutcome> {
     const parts = [...elsewhere, { ...NO_CHANGE, ...this.#takeChanges() }];
     const amqp = parts.flatMap((part) => part.amqp ?? []);
     const change = {

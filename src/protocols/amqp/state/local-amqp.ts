@@ -1,31 +1,24 @@
-import type { MetadataChange } from "../../../core/cluster/metadata/metadata-section.js";
+import type { ClusterView } from "../../../core/cluster/view.js";
 import type { PolicyTarget } from "../model/policy-definition.js";
 import type { AmqpName, BindingSpec, ExchangeInfo, PolicySpec, QueueType, StoredQueueInfo } from "../model/topology.js";
-import type { AmqpChange, AmqpView, StoredBinding } from "./amqp-info.js";
-import type { AmqpObjects } from "./amqp-objects.js";
+import type { AmqpChange, AmqpMetadataChange, AmqpView, StoredBinding } from "./amqp-info.js";
+import { AmqpObjects } from "./amqp-objects.js";
 import type { Vhost } from "./amqp-store.js";
 
-/** The parts of `MetadataMachine` that `LocalAmqp` needs. */
-interface AmqpSource {
-  readonly state: { readonly sections: { readonly amqp: AmqpObjects } };
-  watch(changed: (change: MetadataChange) => void): unknown;
-}
+type AmqpSource = Pick<ClusterView, "section" | "watchMetadata">;
 
-/** This broker's view of the stored AMQP objects. Unlike the section of the metadata, it stays the same object when a snapshot is restored. */
-export class LocalAmqp implements AmqpView {
+/** Returns this broker's view of the stored AMQP objects. Unlike the section of the metadata, it stays valid when a snapshot is restored. */
+export const amqpOf = (view: AmqpSource): AmqpView => new LocalAmqp(view);
+
+class LocalAmqp implements AmqpView {
   readonly #source: AmqpSource;
-  readonly #watchers = new Set<(changes: readonly AmqpChange[]) => void>();
 
   constructor(source: AmqpSource) {
     this.#source = source;
-    source.watch(({ all, amqp = [] }) => {
-      if (!all && amqp.length === 0) return;
-      for (const changed of [...this.#watchers]) changed(all ? [{ kind: "all" }] : amqp);
-    });
   }
 
-  get #section(): AmqpObjects {
-    return this.#source.state.sections.amqp;
+  get #section(): Readonly<AmqpObjects> {
+    return this.#source.section(AmqpObjects);
   }
 
   #vhost(name: string): Vhost | undefined {
@@ -89,7 +82,8 @@ export class LocalAmqp implements AmqpView {
   }
 
   watch(changed: (changes: readonly AmqpChange[]) => void): () => void {
-    this.#watchers.add(changed);
-    return () => this.#watchers.delete(changed);
+    return this.#source.watchMetadata(({ all, amqp = [] }: AmqpMetadataChange) => {
+      if (all || amqp.length > 0) changed(all ? [{ kind: "all" }] : amqp);
+    });
   }
 }

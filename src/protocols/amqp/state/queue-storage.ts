@@ -3,11 +3,11 @@
 import { QuireError } from "../../../base/errors.js";
 import { ADOPTED_TOPICS_LEVEL } from "../../../base/feature-level.js";
 import { queueNotFound, topicNotFound } from "../../../base/refusals.js";
-import { type ApplyContext, type MetadataChange, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.js";
+import type { MetadataChange } from "../../../core/cluster/metadata/metadata-change.js";
+import { type ApplyContext, NO_CHANGE } from "../../../core/cluster/metadata/metadata-section.js";
 import type { MetadataSections } from "../../../core/cluster/metadata/metadata-sections.js";
 import type { CreateTopic } from "../../../core/cluster/metadata/topics.js";
 import type { TopicSpec } from "../../../core/cluster/view.js";
-import { DEFAULT_MQTT_TOPIC } from "../../mqtt/model/mapping.js";
 import { describeObject, preconditionFailed } from "../model/amqp-refusals.js";
 import type { QueueRules, ServedQueue, StoredQueueInfo } from "../model/topology.js";
 import type { ExistingTopic } from "./amqp-info.js";
@@ -24,6 +24,8 @@ type Storage = Pick<StoredQueueInfo, "topic" | "group" | "ownsTopic">;
 
 /** The name of the queue group in an owned topic. */
 const GROUP = "amqp";
+/** The default topic of MQTT. No queue gets this name, even in a build without MQTT, because all builds must replay a log alike. */
+const RESERVED_TOPIC = "mqtt";
 
 const servedOf = ({ vhost, name, autoDelete, rules }: NewQueue, ownsTopic: boolean): ServedQueue => ({
   vhost,
@@ -36,7 +38,7 @@ const servedOf = ({ vhost, name, autoDelete, rules }: NewQueue, ownsTopic: boole
 /** @throws QuireError the refusals of creating a topic. Nothing is changed then */
 export function createStorage(queue: NewQueue, topic: NewTopic, context: ApplyContext): Storage & { readonly change: MetadataChange } {
   const { topics, queues } = context.sections;
-  const name = topicNamesFor(queue, topic).find((each) => !topics.all.has(each) && each !== DEFAULT_MQTT_TOPIC);
+  const name = topicNamesFor(queue, topic).find((each) => !topics.all.has(each) && each !== RESERVED_TOPIC);
   if (name === undefined) throw new QuireError("CONFLICT", `the topic name for ${describeObject("queue", queue)} is taken; try again`, { retryAfterMs: 10 });
   const { topicId, createdMs, placements } = topic;
   // With spreads, the settings of each queue would have a hidden class of their own.
@@ -47,11 +49,11 @@ export function createStorage(queue: NewQueue, topic: NewTopic, context: ApplyCo
 }
 
 /** @throws QuireError TOPIC_NOT_FOUND, GROUP_NOT_FOUND, PRECONDITION_FAILED, QUOTA_EXCEEDED. Nothing is changed then */
-export function adoptStorage(queue: NewQueue, existing: ExistingTopic, { topics, queues, amqp }: MetadataSections): Storage {
+export function adoptStorage(queue: NewQueue, existing: ExistingTopic, { topics, queues, protocols }: MetadataSections): Storage {
   const { topic, group: named, ownsTopic, abandonAfterMs } = existing;
   if (!topics.all.has(topic)) throw topicNotFound(topic);
   const taken = (what: string) => preconditionFailed(`${describeObject("queue", queue)} cannot use ${what}, which belongs to another queue`, queue);
-  if (ownsTopic && amqp.queuesOfTopic(topic).some((other) => other.ownsTopic)) throw taken(`topic ${topic}`);
+  if (ownsTopic && protocols.queuesOfTopic(topic).some((other) => other.ownsTopic)) throw taken(`topic ${topic}`);
   if (queue.rules.type === "stream") return { topic, group: undefined, ownsTopic };
   const groupNamed = (name: string) => queues.groupsOf(topic).find((group) => group.name === name);
   if (named === undefined) {
@@ -78,10 +80,10 @@ export function updateStorage(queue: StoredQueueInfo, before: QueueRules, contex
 }
 
 export function deleteStorage({ topic, group, ownsTopic }: StoredQueueInfo, context: ApplyContext): MetadataChange {
-  const { topics, queues, mqtt, amqp, featureLevel } = context.sections;
-  const isAdopted = featureLevel.level >= ADOPTED_TOPICS_LEVEL && amqp.queuesOfTopic(topic).length > 0;
-  // A topic outlives its queue if MQTT topics are mapped to it, or another queue has adopted it.
-  if (ownsTopic && !isAdopted && mqtt.mappingTo(topic) === undefined)
+  const { topics, queues, protocols, featureLevel } = context.sections;
+  const isAdopted = featureLevel.level >= ADOPTED_TOPICS_LEVEL && protocols.queuesOfTopic(topic).length > 0;
+  // A topic outlives its queue if another protocol needs it, or another queue has adopted it.
+  if (ownsTopic && !isAdopted && protocols.deletionRefusal(topic) === undefined)
     return topics.commands["delete-topic"]({ kind: "delete-topic", name: topic }, context).change;
   if (group !== undefined) queues.deleteForAmqp(group);
   return NO_CHANGE;

@@ -18,6 +18,7 @@ import { onGroup, onTopic } from "../../../server/routing/needs.js";
 import type { AskPartitions } from "../../../server/routing/peers/peer-call.js";
 import type { Routing } from "../../../server/routing/routing.js";
 import type { OffsetToCommit } from "../state/groups/kafka-groups-port.js";
+import { kafkaGroupsOf } from "../state/groups/local-kafka-groups.js";
 import { type CoordinatedPart, describeLocally, kafkaGroupNotFound, type ListedGroups, listLocally } from "./local-descriptions.js";
 
 export interface CommittedAt extends TopicPartition {
@@ -119,14 +120,14 @@ async function answer(routing: Routing, request: KafkaGroupRequest): Promise<Ans
 }
 
 async function deleteLocally({ dataPlane }: Routing, group: string): Promise<null> {
-  const coordinator = dataPlane.kafkaGroups.of(group);
+  const coordinator = kafkaGroupsOf(dataPlane).of(group);
   const refusal = await coordinator.deleteGroup(group);
   if (refusal === undefined) return null;
   throw refusal.refusal === "NON_EMPTY_GROUP" ? groupNotEmpty(group, coordinator.describe(group)?.members.length ?? 0) : kafkaGroupNotFound(group);
 }
 
 async function resetLocally({ dataPlane, view }: Routing, { group, offsets, validateOnly }: Asked<"reset">): Promise<Answers["reset"]> {
-  const coordinator = dataPlane.kafkaGroups.of(group);
+  const coordinator = kafkaGroupsOf(dataPlane).of(group);
   const members = coordinator.describe(group)?.members.length ?? 0;
   if (members > 0) throw groupNotEmpty(group, members);
   const commits = offsets.map((at): OffsetToCommit => {

@@ -8,6 +8,7 @@ import type { Routing } from "../../../server/routing/routing.js";
 import { type InspectedGroup, inspectGroup, type OffsetProgress, ownersOf, partitionKey } from "../state/groups/inspect-group.js";
 import type { KafkaGroupCoordinator } from "../state/groups/kafka-group-coordinator.js";
 import type { KafkaMemberDescription } from "../state/groups/kafka-groups-port.js";
+import { kafkaGroupsOf } from "../state/groups/local-kafka-groups.js";
 
 export interface ListedGroups {
   /** Sorted by name. */
@@ -43,7 +44,7 @@ export const kafkaGroupNotFound = (group: string): QuireError =>
 
 export function listLocally(routing: Routing, request: TopicPartition & { readonly prefix: string; readonly after: string | undefined }): ListedGroups {
   const { prefix, after } = request;
-  const coordinator = routing.dataPlane.kafkaGroups.at(request);
+  const coordinator = kafkaGroupsOf(routing.dataPlane).at(request);
   const ids = coordinator.list().flatMap(({ groupId }) => (groupId.startsWith(prefix) && (after === undefined || groupId > after) ? [groupId] : []));
   const groups: GroupSummary[] = [];
   let length = 0;
@@ -58,7 +59,7 @@ export function listLocally(routing: Routing, request: TopicPartition & { readon
 }
 
 export function describeLocally(routing: Routing, { group: groupId, after }: { readonly group: string; readonly after: GroupPlace }): CoordinatedPart {
-  const group = inspect(routing, routing.dataPlane.kafkaGroups.of(groupId), groupId);
+  const group = inspect(routing, kafkaGroupsOf(routing.dataPlane).of(groupId), groupId);
   const summary = summarize(routing, group);
   const sorted = group.members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1)).map(describeMember);
   const remaining = sorted.filter(({ place = "" }) => place > after.memberId);
@@ -91,7 +92,7 @@ export function describeLocally(routing: Routing, { group: groupId, after }: { r
 function metadataOf({ view, dataPlane }: Routing, groupId: string, at: TopicPartition): string {
   const id = view.partition(at)?.replicaSetId;
   if (id === undefined || view.featureLevel < EXACT_COPIES_LEVEL) return "";
-  return dataPlane.kafkaGroups.of(groupId).stored.groups.get(groupId)?.offsets.get(id)?.metadata ?? "";
+  return kafkaGroupsOf(dataPlane).of(groupId).stored.groups.get(groupId)?.offsets.get(id)?.metadata ?? "";
 }
 
 /** Each member lists all topics that its pattern matches, so the members can be much larger than the stored group. */

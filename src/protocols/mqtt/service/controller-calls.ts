@@ -7,6 +7,7 @@ import { onCluster } from "../../../server/routing/needs.js";
 import type { Routing } from "../../../server/routing/routing.js";
 import type { MappingTable } from "../model/mapping.js";
 import type { MqttCommand } from "../state/mappings/mqtt-info.js";
+import { changeMqtt } from "../state/mappings/mqtt-admin.js";
 
 export interface MqttControllerCalls {
   change(request: { readonly command: MqttCommand }, call: CallContext): Promise<MappingTable>;
@@ -24,7 +25,7 @@ export function defineMqttControllerCalls(routing: Routing): MqttControllerCalls
       ...shared,
       writes: true,
       needs: () => [onCluster("alter")],
-      answer: ({ command }) => routing.operationsAdmin.changeMqtt(command),
+      answer: ({ command }) => changeMqtt(routing, command),
     }),
     metadataIndex: peers.define({
       kind: "metadata-index",

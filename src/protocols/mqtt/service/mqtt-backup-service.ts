@@ -12,6 +12,7 @@ import { checkReady } from "../../../server/routing/topics.js";
 import type * as messages from "../../../wire/generated/messages.js";
 import type { Empty, Init } from "../../../wire/messages/messages.js";
 import { checkMqttEnabled } from "../model/check-mqtt-enabled.js";
+import { mqttOf } from "../state/mappings/mqtt-mappings.js";
 import { checkPage } from "../state/sessions/backup/saved-rows.js";
 import * as retained from "./backup/retained-backup.js";
 
@@ -20,7 +21,7 @@ export async function listSources(edge: Edge, request: messages.ListMqttSourcesR
   checkReady(edge.view);
   checkMqttEnabled(edge.view.featureLevel);
   const coordinators = request.withCoordinators ? await edge.mqtt.backup.uses() : [];
-  const { version, topics } = edge.view.mqtt;
+  const { version, topics } = mqttOf(edge.view);
   return { version, topics: topics.filter(({ topic }) => maySee(context, "topic", topic)), coordinators };
 }
 

@@ -2,9 +2,9 @@ import type { OpenBytePipe } from "../../../base/byte-pipe.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import type { Logger } from "../../../base/ports.js";
 import type { RecordCodec } from "../../../core/broker/formats/record-codec.js";
+import type { LeaderServices } from "../../../core/broker/leader-services.js";
 import type { ServedPartition, ServedPartitions } from "../../../core/broker/partition/served-partitions.js";
 import type { BrokerInfo } from "../../../core/cluster/view.js";
-import type { LocalRetained } from "../state/retained/local-retained.js";
 
 /** The parts of a broker that only MQTT uses. */
 export interface MqttBroker {
@@ -14,7 +14,7 @@ export interface MqttBroker {
   readonly emojiNames: boolean;
   readonly partitions: ServedPartitions;
   readonly records: RecordCodec;
-  readonly retained: LocalRetained;
+  readonly retained: LeaderServices;
   readonly logger: Logger;
   replicaOf(id: ReplicaSetId): ServedPartition["replica"] | undefined;
   pipeTo(broker: BrokerInfo): OpenBytePipe;

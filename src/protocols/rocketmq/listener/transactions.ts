@@ -7,6 +7,7 @@ import { bytesOfRecords } from "../../../server/security/quotas/bytes-of-records
 import { decideHalfMessage, storeHalfMessage } from "../service/half-messages.js";
 import { userOf } from "../service/live-producers.js";
 import { type HalfMessage, halfLimits, partitionOfTransaction } from "../state/half-messages-port.js";
+import { LocalHalfMessages } from "../state/local-half-messages.js";
 import type { RocketmqCall, RocketmqEdge, SendCommand, UnaryHandler } from "./edge.js";
 import { messageOf } from "./message-record.js";
 import { type Message, MessageType, msOf, type Settings, TransactionResolution } from "./messages.js";
@@ -51,7 +52,7 @@ export const endTransaction: UnaryHandler<"EndTransaction"> = async ({ routing }
 export function attachProducer({ routing }: RocketmqEdge, settings: Settings, call: RocketmqCall, send: SendCommand): () => void {
   const topics = new Map((settings.pubSub === "publishing" ? settings.publishing.topics : []).map((resource) => [topicOf(resource), resource]));
   const ask = ({ topic, partition }: TopicPartition, half: HalfMessage): boolean => {
-    const record = { ...routing.dataPlane.halfMessages.recordOf(half), timestampMs: half.storedMs };
+    const record = { ...routing.dataPlane.parts.get(LocalHalfMessages).recordOf(half), timestampMs: half.storedMs };
     const plain = messageOf(record, { topic: topics.get(topic) ?? { name: half.sentTo, resourceNamespace: "" }, partition, offset: 0 });
     const message = { ...plain, systemProperties: { ...plain.systemProperties, messageType: MessageType.TRANSACTION } };
     return send({ recoverOrphanedTransactionCommand: { message, transactionId: half.transactionId } });

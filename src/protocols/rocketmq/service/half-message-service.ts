@@ -12,6 +12,7 @@ import type * as backup from "../../../wire/generated/messages.js";
 import type * as messages from "../../../wire/generated/messages.js";
 import type { Empty, Init } from "../../../wire/messages/messages.js";
 import { halfLimits, partitionOfTransaction } from "../state/half-messages-port.js";
+import { LocalHalfMessages } from "../state/local-half-messages.js";
 import { countsByTopic, reportedCounts } from "./half-message-counts.js";
 import * as half from "./half-messages.js";
 
@@ -58,13 +59,13 @@ export async function exportHalfMessages(edge: Edge, request: backup.ExportHalfM
   const at = parsePartition(required(request.partition, "partition"), "partition");
   const [capture, position] = [offsetField(request.capture, "capture"), offsetField(request.position, "position")];
   checkJobFeaturesEnabled(edge.view, "half messages");
-  return await edge.dataPlane.backup.exportHalfMessages(at, capture, position);
+  return await edge.dataPlane.parts.get(LocalHalfMessages).exportPage(at, capture, position);
 }
 
 export async function restoreHalfMessages(edge: Edge, request: backup.RestoreHalfMessagesRequest): Promise<Empty> {
   const at = parsePartition(required(request.partition, "partition"), "partition");
   const write = { page: request.page, number: offsetField(request.number, "number"), untilMs: integer(request.untilMs, "until_ms", 0, limits.timestampMsMax) };
   checkJobFeaturesEnabled(edge.view, "half messages");
-  await edge.dataPlane.backup.restoreHalfMessages(at, write);
+  await edge.dataPlane.parts.get(LocalHalfMessages).restorePage(at, write);
   return {};
 }

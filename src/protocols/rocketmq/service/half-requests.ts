@@ -12,6 +12,7 @@ import type { Ask } from "../../../server/routing/peers/peer-call.js";
 import type { HalfDecision, HalfMessage, HalfSelection, ListedHalfMessage } from "../state/half-messages-port.js";
 import type { Sender } from "./live-producers.js";
 import type { RocketmqRouting } from "./rocketmq-routing.js";
+import { LocalHalfMessages } from "../state/local-half-messages.js";
 
 interface HalfRequests {
   /** For the leader of the partition. */
@@ -47,7 +48,8 @@ function needs(request: HalfRequest): Permission[] {
   return [onTopic(request.kind === "decide" && request.user === undefined ? "alter" : "write", request.topic)];
 }
 
-async function answer({ dataPlane: { halfMessages }, liveProducers }: RocketmqRouting, request: HalfRequest): Promise<HalfAnswer> {
+async function answer({ dataPlane, liveProducers }: RocketmqRouting, request: HalfRequest): Promise<HalfAnswer> {
+  const halfMessages = dataPlane.parts.get(LocalHalfMessages);
   switch (request.kind) {
     case "store":
       await halfMessages.at(request).store(request.message);

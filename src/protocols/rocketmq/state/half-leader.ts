@@ -2,30 +2,18 @@ import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../base/errors.js";
 import type { Term } from "../../../base/ids.js";
 import { metricsOf } from "../../../base/metrics/metrics-of.js";
-import type { ClusterTime, Logger, Metrics } from "../../../base/ports.js";
 import { EntryKind } from "../../../base/records/entry-kind.js";
 import { plainHeader } from "../../../base/records/record-batch.js";
 import { encodeHalfIndex } from "../../../core/broker/formats/half-index.js";
-import { type ConfirmOptions, confirm } from "../../../core/broker/partition/confirm-read.js";
+import type { LeaderServices } from "../../../core/broker/leader-services.js";
+import { confirm } from "../../../core/broker/partition/confirm-read.js";
 import type { PartitionState } from "../../../core/broker/partition/partition-state.js";
-import type { TrafficCounters } from "../../../core/broker/partition/partition-traffic.js";
 import { encodeSteps } from "../../../core/broker/transactions/steps-codec.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
 import type { Proposal, Replica } from "../../../core/replica/replica-ports.js";
 import { rocketmqMetrics } from "../model/rocketmq-metrics.js";
 import { type AskProducers, belongsTo, type HalfDecision, type HalfMessage, type HalfOutcome, halfLimits } from "./half-messages-port.js";
 import { bytesOf, HalfState, type HalfStep } from "./half-state.js";
-
-export interface HalfServices extends ConfirmOptions {
-  readonly time: ClusterTime;
-  readonly logger: Logger;
-  readonly metrics: Metrics;
-  readonly traffic: TrafficCounters;
-  /** @throws QuireError DISK_FULL */
-  readonly checkRoom: (at: TopicPartition, bytes: number, replica: Replica) => void;
-  /** Proposes the batches that wait for a round. A record with a later append time must not overtake them. */
-  readonly proposeWaiting: (replica: Replica) => void;
-}
 
 /** What the leaders of one broker share. */
 interface LeadingBroker {
@@ -49,13 +37,13 @@ export class HalfLeader {
   readonly storing = { count: 0, bytes: 0 };
   readonly #name: string;
   readonly #term: Term;
-  readonly #services: HalfServices;
+  readonly #services: LeaderServices;
   readonly #broker: LeadingBroker;
   /** The proposed decisions. Replicas cannot refuse a batch, so only this prevents a second record. A caller's timeout must not remove one. */
   readonly #deciding = new Map<string, Promise<void>>();
   #isTending = false;
 
-  constructor({ topic, partition }: TopicPartition, replica: Replica, services: HalfServices, broker: LeadingBroker) {
+  constructor({ topic, partition }: TopicPartition, replica: Replica, services: LeaderServices, broker: LeadingBroker) {
     this.at = { topic, partition };
     this.replica = replica;
     this.state = (replica.machine as PartitionState).stateOf(HalfState);

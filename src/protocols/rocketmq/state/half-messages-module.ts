@@ -4,7 +4,8 @@ import type { PartitionModule } from "../../../core/broker/partition/partition-m
 import { HalfState } from "./half-state.js";
 
 /** `LocalHalfMessages` manages the partitions that this broker leads, because they share a limit. */
-export const halfMessagesModule: PartitionModule = {
+export const rocketmqHalfMessagesModule: PartitionModule = {
+  name: "half-messages",
   entryKinds: [EntryKind.halfSteps],
   isChangedBy: commitsHalfMessage,
   section: { tag: 21, version: 1 },

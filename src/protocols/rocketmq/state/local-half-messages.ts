@@ -1,38 +1,40 @@
 import { sumOf } from "../../../base/algorithms/sum-of.js";
+import { QuireError } from "../../../base/errors.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
-import type { Clock, Timer } from "../../../base/ports.js";
-import type { DecodedRecord, RecordCodec } from "../../../core/broker/formats/record-codec.js";
+import type { Timer } from "../../../base/ports.js";
+import { copiedPartition } from "../../../core/broker/copies/copied-partition.js";
+import type { CopyTarget } from "../../../core/broker/copies/copies-port.js";
+import { CopyState } from "../../../core/broker/copies/state/copy-state.js";
+import type { DecodedRecord } from "../../../core/broker/formats/record-codec.js";
+import type { LeaderServices } from "../../../core/broker/leader-services.js";
 import { confirm } from "../../../core/broker/partition/confirm-read.js";
+import type { LeaderPart } from "../../../core/broker/partition/leader-parts.js";
 import { findState } from "../../../core/broker/partition/partition-state.js";
-import type { ClusterView, TopicPartition } from "../../../core/cluster/view.js";
+import type { TopicPartition } from "../../../core/cluster/view.js";
 import type { Replica } from "../../../core/replica/replica-ports.js";
-import { HalfLeader, type HalfServices, halfLimitReached } from "./half-leader.js";
+import { decodeHalfPage, type HalfCapturePage, HalfCaptures } from "./half-captures.js";
+import { HalfLeader, halfLimitReached } from "./half-leader.js";
 import { type AskProducers, type HalfMessage, type HalfReport, type HalfSelection, halfLimits, type ListedHalfMessage } from "./half-messages-port.js";
 import { HalfState } from "./half-state.js";
-
-interface HalfOptions extends HalfServices {
-  readonly view: ClusterView;
-  readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
-  readonly records: RecordCodec;
-  readonly clock: Clock;
-}
 
 const TICK_MS = 1_000;
 
 /** The half messages of the partitions that this broker leads. Without any, it has no timer. */
-export class LocalHalfMessages {
-  /** Set by routing. Nothing is checked until then. */
+export class LocalHalfMessages implements LeaderPart {
+  /** Set when the protocol starts. Nothing is checked until then. */
   ask: AskProducers | undefined;
-  readonly #options: HalfOptions;
+  readonly #options: LeaderServices;
   /** A leader stays until its term ends, because a second one would not know its proposals. */
   readonly #leaders = new Map<Replica, HalfLeader>();
+  readonly #captures: HalfCaptures;
   #timer: Timer | undefined;
   /** The size in all replicas at the last tick, plus the messages that were admitted since. */
   #bytes = 0;
   readonly #wake = (): void => this.#tick();
 
-  constructor(options: HalfOptions) {
+  constructor(options: LeaderServices) {
     this.#options = options;
+    this.#captures = new HalfCaptures(options.deadlines);
     options.view.watch(({ leaders }) => {
       for (const id of leaders) this.#leaderChanged(id);
     });
@@ -72,10 +74,33 @@ export class LocalHalfMessages {
     });
   }
 
+  captureHalfMessages(replica: Replica): number {
+    return this.#captures.keep(replica);
+  }
+
+  async exportPage(at: CopyTarget, capture: number, position: number): Promise<HalfCapturePage> {
+    return this.#captures.page(await this.#confirmed(at), capture, position);
+  }
+
+  async restorePage(at: CopyTarget, { page, number, untilMs }: { page: Buffer; number: number; untilMs: number }): Promise<void> {
+    const { topic, partition } = at;
+    if (!findState(await this.#confirmed(at), CopyState)?.origins.length) {
+      throw new QuireError("NOT_A_COPY", `${topic}/${partition} is not a copy; restore its records first`, { details: { topic, partition } });
+    }
+    const messages = decodeHalfPage(page, partition, this.#options.records).filter(({ storedMs }) => untilMs === 0 || storedMs <= untilMs);
+    await this.at(at).restore(number, messages);
+  }
+
   /** Stops the timer. The next request starts it again, unless the partitions are closed. */
-  stop(): void {
+  close(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
+  }
+
+  async #confirmed(at: CopyTarget): Promise<Replica> {
+    const replica = copiedPartition(this.#options, at);
+    await confirm(this.#options, at, replica);
+    return replica;
   }
 
   #leaderChanged(id: ReplicaSetId): void {
@@ -132,7 +157,7 @@ export class LocalHalfMessages {
   #tick(): void {
     for (const [replica, { isLed }] of this.#leaders) if (!isLed) this.#leaders.delete(replica);
     const busy = [...this.#leaders.values()].filter(({ state, storing }) => state.bytes + storing.bytes > 0);
-    if (busy.length === 0) return this.stop();
+    if (busy.length === 0) return this.close();
     this.#measure();
     const { ask } = this;
     if (ask !== undefined) for (const leader of busy) void leader.tend(ask, 2 * this.#bytes >= halfLimits.bytesPerBroker);

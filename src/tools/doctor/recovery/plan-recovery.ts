@@ -5,10 +5,11 @@ import { logIndex, METADATA_REPLICA_SET, type NodeId, type ReplicaSetId, replica
 import { majority } from "../../../base/topics/quorum-settings.js";
 import { type FoundingRecord, metadataInitial } from "../../../core/cluster/formation/cluster-membership.js";
 import { isLost } from "../../../core/cluster/lost-broker.js";
-import { MetadataState } from "../../../core/cluster/metadata/metadata-state.js";
+import type { MetadataState } from "../../../core/cluster/metadata/metadata-state.js";
 import { type StoredTopic, topicRowOf } from "../../../core/cluster/metadata/topics.js";
 import { membersOf } from "../../../core/consensus/configuration.js";
 import type { Configuration, SnapshotMeta } from "../../../core/consensus/types.js";
+import { createMetadata } from "../../../node/state-machines.js";
 import { brokersText } from "../finding.js";
 import { maxOf } from "../folder-contents.js";
 import { judgeCopies, type Verdict } from "./judge-copies.js";
@@ -42,7 +43,7 @@ export function planRecovery(given: readonly Survey[], lostGiven: readonly numbe
   const bySet = new Map<ReplicaSetId, PlacedCopy[]>();
   for (const copy of all) bySet.set(copy.replicaSetId, [...(bySet.get(copy.replicaSetId) ?? []), copy]);
   const metadataVerdict = judgeCopies(bySet.get(METADATA_REPLICA_SET) ?? [], { initial: metadataInitial(former), members: [] });
-  const before = new MetadataState(former);
+  const before = createMetadata(former).state;
   const best = surveys.find(({ broker }) => broker.nodeId === metadataVerdict.source?.nodeId);
   if (best !== undefined) before.restore(Buffer.from(best.metadata));
   const lastIndex = metadataVerdict.source?.log.last.index ?? 0;
@@ -74,7 +75,7 @@ export function planRecovery(given: readonly Survey[], lostGiven: readonly numbe
     nextReplicaId,
     nextReplicaSetId: Math.max(counters.nextReplicaSetId, maxOf([...bySet.keys(), ...all.map(({ facts }) => facts?.replicaSetIdMax ?? 0)]) + 1),
   };
-  const after = new MetadataState(founding);
+  const after = createMetadata(founding).state;
   after.restore(Buffer.from(JSON.stringify({ ...JSON.parse(before.snapshot().toString()), ...changed })));
   for (const { action, topic, partition } of partitions) {
     if (action === "emptied" && after.sections.topics.all.get(topic)?.settings.tiered !== undefined)

@@ -11,6 +11,7 @@ import type { AssignmentStrategy, GroupChange, GroupInfo, GroupMemberInfo } from
 import { LocalView } from "../../../../src/core/cluster/local-view.js";
 import { encodeCommand } from "../../../../src/core/cluster/metadata/metadata-command.js";
 import { MetadataMachine } from "../../../../src/core/cluster/metadata/metadata-machine.js";
+import type { MetadataCommand } from "../../../../src/core/cluster/metadata/metadata-sections.js";
 import { EntryKind, type Frame } from "../../../../src/core/replica/replica-ports.js";
 import { MemoryMetrics } from "../../../support/memory-metrics.js";
 import { wallTime } from "../../../support/wall-time.js";
@@ -136,7 +137,7 @@ export class Coordinators {
     return this.group(change.group);
   }
 
-  #apply(command: Parameters<typeof encodeCommand>[0]): void {
+  #apply(command: MetadataCommand): void {
     this.#index += 1;
     const expectation = this.machine.expect(this.#index as LogIndex);
     this.machine.apply({ kind: EntryKind.command, index: this.#index, body: encodeCommand(command) } as Frame);

@@ -8,13 +8,15 @@ import { plainHeader } from "../../../../src/base/records/record-batch.js";
 import { COORDINATOR_TOPIC, KAFKA_GROUPS_TOPIC } from "../../../../src/base/topics/coordinator-topic.js";
 import { LocalDataPlane } from "../../../../src/core/broker/data-plane.js";
 import type { ProduceRequest, ProduceResult } from "../../../../src/core/broker/data-plane-port.js";
-import { holdInTransaction } from "../../../../src/core/broker/kafka-transactions/hold-in-transaction.js";
 import type { KafkaProducer } from "../../../../src/core/broker/kafka-transactions/id-steps.js";
 import type { KafkaCoordinator } from "../../../../src/core/broker/kafka-transactions/kafka-coordinator.js";
 import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.js";
 import type { AskLeaders, TransactionRequest } from "../../../../src/core/broker/transactions/transactions-port.js";
 import type { TopicPartition } from "../../../../src/core/cluster/view.js";
 import { type Committed, EntryKind, type Placed, type Proposal } from "../../../../src/core/replica/replica-ports.js";
+import { holdInTransaction } from "../../../../src/protocols/kafka/state/groups/hold-in-transaction.js";
+import { kafkaGroupsOf } from "../../../../src/protocols/kafka/state/groups/local-kafka-groups.js";
+import { attachGroups } from "../../../protocols/kafka/state/groups/attach-groups.js";
 import { FakeClock } from "../../../support/fake-clock.js";
 import { FakeGroupsView } from "../../../support/fake-groups-view.js";
 import { FakeReplica } from "../../../support/fake-replica.js";
@@ -112,6 +114,7 @@ export class ShakenBroker {
       metrics: noOpMetrics,
       settings: { producers: { perPartitionMax: 1_000, expireMs: 60_000 } },
     });
+    attachGroups(this.dataPlane);
   }
 
   get coordinator(): KafkaCoordinator {
@@ -154,11 +157,11 @@ export class ShakenBroker {
   hold(producer: KafkaProducer, groupId: string): Promise<unknown> {
     const offsets = [{ replicaSetId: this.replica(orders(0)).replicaSetId, offset: 1, leaderEpoch: -1, metadata: "" }];
     const committer = { memberId: "", instanceId: null, generation: -1, isTransactional: true };
-    return holdInTransaction(this.dataPlane.transactions, this.dataPlane.kafkaGroups.at(GROUPS), { producer, groupId, committer, offsets });
+    return holdInTransaction(this.dataPlane.transactions, kafkaGroupsOf(this.dataPlane).at(GROUPS), { producer, groupId, committer, offsets });
   }
 
   offsetOf(groupId: string): "none" | "held" | "committed" {
-    const [found] = this.dataPlane.kafkaGroups.at(GROUPS).offsets(groupId);
+    const [found] = kafkaGroupsOf(this.dataPlane).at(GROUPS).offsets(groupId);
     if (found === undefined) return "none";
     return found.isHeld ? "held" : "committed";
   }

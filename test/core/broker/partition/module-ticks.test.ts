@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { installedModules } from "../../../../src/core/broker/installed-modules.js";
 import { ModuleTicks } from "../../../../src/core/broker/partition/module-ticks.js";
 import { EntryKind } from "../../../../src/core/replica/replica-ports.js";
+import { installedModules } from "../../../../src/installed/state.js";
 import { batchOf, headerOf } from "../../../support/batches.js";
 import { settle } from "../../../support/fake-clock.js";
 import { fixture } from "../fixture.js";

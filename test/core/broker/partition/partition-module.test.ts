@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ReplicaSetId, term } from "../../../../src/base/ids.js";
 import type { Frame } from "../../../../src/base/records/frame.js";
-import { installedModules } from "../../../../src/core/broker/installed-modules.js";
 import { ModuleLeaderships } from "../../../../src/core/broker/partition/module-leaderships.js";
 import { ModuleTicks } from "../../../../src/core/broker/partition/module-ticks.js";
 import type { LedPartition, ModuleLeadership, ModuleState, PartitionModule } from "../../../../src/core/broker/partition/partition-module.js";
 import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
 import { EntryKind } from "../../../../src/core/replica/replica-ports.js";
+import { installedModules } from "../../../../src/installed/state.js";
 import { batchOf, headerOf } from "../../../support/batches.js";
 import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { FakeGroupsView } from "../../../support/fake-groups-view.js";
@@ -48,6 +48,7 @@ class UrgentReset implements ModuleLeadership {
 }
 
 const urgentModule: PartitionModule = {
+  name: "test",
   entryKinds: [EntryKind.command],
   isChangedBy: ({ batch }) => batch.priority > 0,
   section: { tag: 200, version: 1 },

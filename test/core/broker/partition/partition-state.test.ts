@@ -6,11 +6,11 @@ import type { Frame, FrameVersion } from "../../../../src/base/records/frame.js"
 import { encodeTrimEntry } from "../../../../src/core/broker/formats/trim-entry.js";
 import { GroupOffsetTable } from "../../../../src/core/broker/group-offsets/group-offset-table.js";
 import { encodeGroupOffsetsEntry } from "../../../../src/core/broker/group-offsets/group-offsets-entry.js";
-import { installedModules } from "../../../../src/core/broker/installed-modules.js";
 import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
 import { ProducerTable } from "../../../../src/core/broker/producers/producer-table.js";
 import { encodeProducersEntry } from "../../../../src/core/broker/producers/producers-entry.js";
 import { EntryKind } from "../../../../src/core/replica/replica-ports.js";
+import { installedModules } from "../../../../src/installed/state.js";
 import { batchOf, headerOf } from "../../../support/batches.js";
 import { type Version1Fields, version1Frame } from "../../../support/frames.js";
 import { refusal } from "../../../support/refusals.js";

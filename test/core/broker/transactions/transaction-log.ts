@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
 import { plainHeader } from "../../../../src/base/records/record-batch.js";
-import { installedModules } from "../../../../src/core/broker/installed-modules.js";
 import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
 import { CoordinatorState, type CoordinatorStep, type Decision } from "../../../../src/core/broker/transactions/coordinator/coordinator-state.js";
 import { OpenTransactions } from "../../../../src/core/broker/transactions/participant/open-transactions.js";
 import type { ParticipantResult, ParticipantStep } from "../../../../src/core/broker/transactions/participant/participant-steps.js";
 import { encodeSteps } from "../../../../src/core/broker/transactions/steps-codec.js";
+import { installedModules } from "../../../../src/installed/state.js";
 import { Partition } from "../queues/state/partition.js";
 
 /** A partition with transactions. It passes through a snapshot after each of their entries, so every test also shows that snapshots lose nothing. */

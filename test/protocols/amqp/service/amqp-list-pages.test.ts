@@ -9,7 +9,7 @@ test("all pages of a list together describe each queue once", async () => {
   let described = 0;
   const edge = {
     amqp: { topology: { catchUpIfPossible: () => undefined, vhosts: () => ["/"], queues: () => queues } },
-    view: { ready: true, amqp: { queue: () => ({ group: 7 }) } },
+    view: { ready: true, section: () => ({ vhosts: { get: () => ({ queues: { get: () => ({ group: 7 }) } }) } }) },
     queues: { view: { group: () => ({ name: `group-${++described}` }) } },
   } as unknown as Edge;
   const request = { kind: "queue", vhost: "", contains: "", source: "", fullestFirst: false, withoutStatus: true, pageSize: 10, pageToken: "" };

@@ -3,10 +3,13 @@ import { test } from "node:test";
 import { AMQP_LEVEL, NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
 import { MIB, queueLimits } from "../../../../src/base/limits.js";
 import { MetadataState } from "../../../../src/core/cluster/metadata/metadata-state.js";
+import type { CommandOf } from "../../../../src/core/cluster/metadata/section-key.js";
 import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
 import { pack } from "../../../../src/protocols/amqp/model/packed.js";
 import { expiryMsOf } from "../../../../src/protocols/amqp/model/queue-ttl.js";
 import type { AmqpQueueSpec } from "../../../../src/protocols/amqp/model/topology.js";
+import type { AmqpMetadataChange } from "../../../../src/protocols/amqp/state/amqp-info.js";
+import { AmqpObjects } from "../../../../src/protocols/amqp/state/amqp-objects.js";
 import { checkPolicyPattern } from "../../../../src/protocols/amqp/state/policy-table.js";
 import { founding, node, spec } from "../../../core/cluster/examples.js";
 import { at, exchangeSpec, policySpec, queueSpec, toExchange, toQueue } from "../../../support/amqp/specs.js";
@@ -14,8 +17,8 @@ import { at, exchangeSpec, policySpec, queueSpec, toExchange, toQueue } from "..
 const placements = [[1, 2, 3].map(node)];
 
 function metadata(featureLevel = NEWEST_FEATURE_LEVEL) {
-  const state = new MetadataState({ ...founding(1, 2, 3), featureLevel });
-  const queue = (name: string, vhost = "/") => state.sections.amqp.vhosts.get(vhost)?.queues.get(name);
+  const state = new MetadataState<CommandOf<AmqpObjects>>({ ...founding(1, 2, 3), featureLevel }, [AmqpObjects]);
+  const queue = (name: string, vhost = "/") => state.sections.protocols.get(AmqpObjects).vhosts.get(vhost)?.queues.get(name);
   const newTopic = { topicId: "0123456789", createdMs: 0, spec: spec(""), placements };
   return {
     state,
@@ -27,7 +30,11 @@ function metadata(featureLevel = NEWEST_FEATURE_LEVEL) {
     adopt: (name: string, topic: string, group?: string) =>
       state.apply({ kind: "declare-amqp-queue", queue: pack(queueSpec(name)), topic: { topic, group, ownsTopic: group !== undefined } }),
     createTopic: (name: string) => state.apply({ kind: "create-topic", ...newTopic, spec: spec(name) }),
-    bindings: () => state.sections.amqp.vhosts.get("/")?.bindings.all.map(({ source, destination }) => `${source}>${destination}`),
+    bindings: () =>
+      state.sections.protocols
+        .get(AmqpObjects)
+        .vhosts.get("/")
+        ?.bindings.all.map(({ source, destination }) => `${source}>${destination}`),
     topics: () => [...state.sections.topics.all.keys()],
     groups: () => state.sections.queues.groups().map(({ topic, name }) => `${topic}/${name}`),
   };
@@ -84,8 +91,8 @@ test("no deletion leaves half a queue", () => {
     state.apply({ kind: "delete-amqp-queue", ...at("adopted"), id: queue("adopted")?.id ?? 0 }),
   ];
 
-  for (const { change } of changes) assert.equal(change.amqp?.map(({ kind }) => kind).join(), "binding,queue");
-  assert.deepEqual([topics(), groups(), bindings(), state.sections.amqp.vhosts.get("/")?.queues.size], [["events"], [], [], 0]);
+  for (const { change } of changes) assert.equal((change as AmqpMetadataChange).amqp?.map(({ kind }) => kind).join(), "binding,queue");
+  assert.deepEqual([topics(), groups(), bindings(), state.sections.protocols.get(AmqpObjects).vhosts.get("/")?.queues.size], [["events"], [], [], 0]);
 });
 
 test("deleting an exchange deletes its bindings in both directions, and deleting a virtual host its topics", () => {
@@ -96,7 +103,7 @@ test("deleting an exchange deletes its bindings in both directions, and deleting
   for (const binding of [toQueue("x", "q"), toExchange("x", "x"), toExchange("amq.topic", "x"), toQueue("amq.topic", "q")]) {
     state.apply({ kind: "bind", binding: pack(binding) });
   }
-  const deletion = { kind: "delete-exchange", ...at("x"), id: state.sections.amqp.vhosts.get("/")?.exchanges.get("x")?.id ?? 0 } as const;
+  const deletion = { kind: "delete-exchange", ...at("x"), id: state.sections.protocols.get(AmqpObjects).vhosts.get("/")?.exchanges.get("x")?.id ?? 0 } as const;
   assert.throws(() => state.apply({ ...deletion, ifUnused: true }), /in use/);
   state.apply({ ...deletion, ifUnused: false });
   assert.deepEqual(bindings(), ["amq.topic>q"]);

@@ -26,7 +26,7 @@ function coordinator({ partition }: TopicPartition): unknown {
 const routing = withKafkaCalls({
   clock: new FakeClock(),
   view: { topic: () => ({ assignments: [{ partition: 0 }, { partition: 1 }] }), partition: () => undefined },
-  dataPlane: { kafkaGroups: { at: coordinator } },
+  dataPlane: { parts: { get: () => ({ at: coordinator }) } },
 });
 
 async function listAll(context: CallContext): Promise<string[]> {
@@ -51,7 +51,7 @@ test("the members of a group whose pattern matches many topics are described in 
   const topics = Array.from({ length: 200 }, (_, at) => String(at).padEnd(200, "."));
   const members = Array.from({ length: 250 }, (_, at) => ({ memberId: String(at).padStart(3, "0"), topics, partitions: [] }));
   const kafkaGroups = { of: () => ({ describe: () => ({ groupId: "g", state: "Stable", members }), stored: { groups: new Map() } }) };
-  const large = { ...routing, dataPlane: { kafkaGroups } } as unknown as Routing;
+  const large = { ...routing, dataPlane: { parts: { get: () => kafkaGroups } } } as unknown as Routing;
   const described: string[] = [];
   for (let after = firstPlace; after.memberId !== lastPlace.memberId; ) {
     const part = describeLocally(large, { group: "g", after });
@@ -68,7 +68,7 @@ test("the members of a group whose pattern matches many topics are described in 
 
 test("a coordinator that does not know a partition of a reset yet asks for a retry", async () => {
   const kafkaGroups = { of: () => ({ describe: () => undefined }) };
-  const behind = withKafkaCalls({ view: new FakeView(1), dataPlane: { kafkaGroups } });
+  const behind = withKafkaCalls({ view: new FakeView(1), dataPlane: { parts: { get: () => kafkaGroups } } });
   const reset = { kind: "reset", ...kafkaCoordinatorOf("g"), group: "g", offsets: [{ topic: "new", partition: 0, offset: 0 }], validateOnly: false } as const;
   const request = { kind: "kafka-groups", requests: [reset] };
   const [outcome] = (

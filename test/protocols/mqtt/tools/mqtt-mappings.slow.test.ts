@@ -15,7 +15,7 @@ test("the commands map, locate and unmap names, and say what a change does", asy
   assert.match(await succeed("mqtt mappings"), /\(all others\) +mqtt +–/);
   assert.match((await quire("mqtt map sensors/# sensors")).stderr, /no topic "sensors"; create it first/);
   await succeed("topic create sensors --partitions 3");
-  assert.match(await succeed("mqtt map sensors/# sensors"), /1 +sensors\/# +sensors +3\n.*names have moved/s);
+  assert.match(await succeed("mqtt map sensors/# sensors"), /1 +sensors\/# +sensors +3\n.*MQTT topics have moved/s);
   assert.match(await succeed("mqtt map sensors/# sensors"), /Nothing has changed/);
   assert.match((await quire("mqtt map sensors/7 mqtt --position 2")).stderr, /can never match/);
   assert.deepEqual(JSON.parse(await succeed("mqtt map 007 sensors --position 1 --partitions 1 --json")).mappings[0], {

@@ -4,12 +4,13 @@ import { setImmediate } from "node:timers/promises";
 import { QuireError } from "../../../../src/base/errors.js";
 import { term } from "../../../../src/base/ids.js";
 import { MIB } from "../../../../src/base/limits.js";
-import { installedModules } from "../../../../src/core/broker/installed-modules.js";
 import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
+import { installedModules } from "../../../../src/installed/state.js";
 import { recordCodec } from "../../../../src/node/record-codec.js";
 import { decodeHalfPage } from "../../../../src/protocols/rocketmq/state/half-captures.js";
 import { type HalfMessage, type HalfOutcome, halfLimits } from "../../../../src/protocols/rocketmq/state/half-messages-port.js";
 import { HalfState } from "../../../../src/protocols/rocketmq/state/half-state.js";
+import { LocalHalfMessages } from "../../../../src/protocols/rocketmq/state/local-half-messages.js";
 import { FakeClock } from "../../../support/fake-clock.js";
 import { halfMessage } from "../../../support/half-message.js";
 import { createLocalBroker } from "../../../support/local-broker.js";
@@ -19,7 +20,7 @@ const AT = { topic: "orders", partition: 0 };
 function setUp(context: TestContext) {
   const clock = new FakeClock(1);
   const { view, lead, dataPlane } = createLocalBroker(context, { clock });
-  const half = dataPlane.halfMessages;
+  const half = dataPlane.parts.add(new LocalHalfMessages(dataPlane.services));
   view.addTopic("orders", 2);
   const asked: string[] = [];
   half.ask = async (_at, messages) => {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { installedModules } from "../../../../src/core/broker/installed-modules.js";
 import { PartitionState } from "../../../../src/core/broker/partition/partition-state.js";
 import { AbortedOffsets } from "../../../../src/core/broker/transactions/participant/aborted-offsets.js";
+import { installedModules } from "../../../../src/installed/state.js";
 import { checkTransactions } from "./check-transactions.js";
 import { RecordLedger } from "./record-ledger.js";
 import { SameTransactionState } from "./same-transaction-state.js";

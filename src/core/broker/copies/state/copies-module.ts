@@ -4,6 +4,7 @@ import { CopyState, isCopied } from "./copy-state.js";
 
 /** Partitions that are copies of others. */
 export const copiesModule: PartitionModule = {
+  name: "copies",
   entryKinds: [EntryKind.gap, EntryKind.origins],
   isChangedBy: isCopied,
   section: { tag: 10, version: 1 },

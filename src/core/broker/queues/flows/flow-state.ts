@@ -214,4 +214,4 @@ export class FlowState implements ModuleState {
 /** Returns the time for the mark of a new record; 0 if it is not delayed. */
 export const firstDueMs = ({ flow, dueMs }: IndexedJob): number => (flow !== undefined && flow.children.length > 0 ? BLOCKED_MS : dueMs);
 
-export const flowsModule: PartitionModule = { entryKinds: [], section: { tag: 20, version: 1 }, stateClass: FlowState };
+export const flowsModule: PartitionModule = { name: "flows", entryKinds: [], section: { tag: 20, version: 1 }, stateClass: FlowState };

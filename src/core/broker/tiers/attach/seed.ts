@@ -6,15 +6,20 @@ import { ATTACHED_JOBS_LEVEL } from "../../../../base/feature-level.js";
 import { offset } from "../../../../base/ids.js";
 import type { AttachedPartition, Seed } from "../../../../base/topics/stored-topics.js";
 import { ChunkDirectory } from "../../compaction/chunk-directory.js";
-import { installedModules } from "../../installed-modules.js";
+import { compactionModules } from "../../compaction/compaction-module.js";
 import { PartitionState } from "../../partition/partition-state.js";
+import { queuesModule } from "../../queues/queues-module.js";
 import { QueueState } from "../../queues/state/queue-state.js";
 import { AbortedOffsets } from "../../transactions/participant/aborted-offsets.js";
+import { transactionModules } from "../../transactions/transaction-modules.js";
 import type { Manifest } from "../objects/manifest.js";
 import { nameOf, parseName } from "../objects/object-names.js";
 import { restoreWithdrawn } from "../objects/withdrawn-jobs.js";
-import { TierState } from "../state/tier-state.js";
+import { TierState, tiersModule } from "../state/tier-state.js";
 import type { FoundManifest } from "./find-manifests.js";
+
+/** The modules whose state a seed may have, in the order of `installed/state.ts`. */
+const SEEDED_MODULES = [queuesModule, ...transactionModules, tiersModule, ...compactionModules];
 
 interface Seeded {
   readonly seed: Seed | undefined;
@@ -32,7 +37,7 @@ export function seedOf(partition: number, { intact, damaged }: FoundManifest, { 
   // A log has no holes, so it continues after its last part even if the partition had gone further.
   const parts = (manifest.parts.at(-1)?.endOffset ?? 0) > logStartOffset ? manifest.parts : [];
   const { last: index, endOffset, endedMs: endMs } = parts.at(-1) ?? { last: end.index, endOffset: Math.max(end.offset, logStartOffset), endedMs: 0 };
-  const state = new PartitionState(installedModules);
+  const state = new PartitionState(SEEDED_MODULES);
   const directory = state.stateOf(ChunkDirectory);
   const lacksChunks = restoreChunks(directory, manifest, { first: parts[0]?.first ?? index + 1, last: index, endOffset });
   const firstStored = parts[0]?.startOffset ?? endOffset;

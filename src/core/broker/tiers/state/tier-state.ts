@@ -103,4 +103,4 @@ export class TierState implements ModuleState {
   }
 }
 
-export const tiersModule: PartitionModule = { entryKinds: [EntryKind.tierSteps], section: { tag: 22, version: 1 }, stateClass: TierState };
+export const tiersModule: PartitionModule = { name: "tiers", entryKinds: [EntryKind.tierSteps], section: { tag: 22, version: 1 }, stateClass: TierState };

@@ -1,9 +1,9 @@
 import { unreachable } from "../../../../base/assert.js";
+import { QuireError } from "../../../../base/errors.js";
 import { type LogIndex, offset as toOffset } from "../../../../base/ids.js";
 import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { endOffsetOf, type Frame } from "../../../../base/records/frame.js";
 import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
-import { StoredGroups } from "../../../../protocols/kafka/state/groups/stored-groups.js";
 import { GroupOffsetTable } from "../../group-offsets/group-offset-table.js";
 import type { GroupOffsetChange } from "../../group-offsets/group-offsets-entry.js";
 import type { ModuleState, ModuleStates } from "../../partition/partition-module.js";
@@ -11,6 +11,7 @@ import { QueueState } from "../../queues/state/queue-state.js";
 import { decodeSteps } from "../steps-codec.js";
 import type { JobsProgress } from "../transactions-port.js";
 import { AbortedOffsets } from "./aborted-offsets.js";
+import { CoordinatedOffsets } from "./coordinated-offsets.js";
 import { HeldResults } from "./held-results.js";
 import type { HeldOffset, ParticipantResult, ParticipantStep } from "./participant-steps.js";
 
@@ -137,7 +138,10 @@ export class OpenTransactions implements ModuleState {
 
   /** Kafka's groups keep their held offsets themselves, and have already applied the entry. */
   #openHolders(entry: Frame): void {
-    for (const holder of this.#states.stateOf(StoredGroups).newHolders) this.#open(holder, entry);
+    const groups = this.#states.find(CoordinatedOffsets);
+    if (groups === undefined)
+      throw new QuireError("UNSUPPORTED", `entry ${entry.index} belongs to Kafka's groups, which this build lacks; run a build with Kafka`);
+    for (const holder of groups.newHolders) this.#open(holder, entry);
   }
 
   #noteRecords(transaction: OpenTransaction, firstIndex?: LogIndex): void {
@@ -214,8 +218,7 @@ export class OpenTransactions implements ModuleState {
     }
     for (const jobs of transaction.jobs) this.#states.stateOf(QueueState).settleHeld(jobs, isCommitted ? "done" : "postponed", entry);
     for (const jobs of transaction.jobs) this.#heldResults.delete(jobs);
-    const { producerId, epoch } = transaction;
-    this.#states.find(StoredGroups)?.step({ kind: "end", producerId, epoch, commit: isCommitted }, entry.index);
+    this.#states.find(CoordinatedOffsets)?.endTransaction(transaction, isCommitted, entry.index);
     if (!isCommitted && transaction.ranges.length > 0) this.#abortRecords(transaction, logStartOffset);
     this.#states.find(QueueState)?.settleIds(transaction.ranges, isCommitted, entry);
     this.observer?.ended(transaction);

@@ -1,19 +1,22 @@
-import type { ClusterView } from "../../../../core/cluster/view.js";
-import { MqttHeader } from "../../../mqtt/model/message-record.js";
+import type { Routing } from "../../../../server/routing/routing.js";
 import { fieldOf } from "../../model/field-table.js";
 import type { AmqpMessage } from "../../model/message.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import { queuesOfDeaths } from "./dead-letter-of.js";
+
+/** The stored header with the QoS of an MQTT message. */
+const QOS_HEADER = "mqtt-qos";
 
 /**
  * Whether a message is the dead letter of a record in a topic of MQTT. Such a letter must get no MQTT name: a new name would escape the rules for the
  * original one, and the original one would repeat the message to its subscribers.
  */
-export function hasLeftMqtt({ amqp, mqtt }: Pick<ClusterView, "amqp" | "mqtt">, vhost: string, message: AmqpMessage): boolean {
+export function hasLeftMqtt({ view, dataPlane }: Pick<Routing, "view" | "dataPlane">, vhost: string, message: AmqpMessage): boolean {
   if (message.isDeadLetter !== true) return false;
   // The header outlasts the deletion of the first queue.
-  if (fieldOf(message.properties.headers, MqttHeader.qos) !== undefined) return true;
+  if (fieldOf(message.properties.headers, QOS_HEADER) !== undefined) return true;
   return queuesOfDeaths(message).some((name) => {
-    const topic = amqp.queue({ vhost, name })?.topic;
-    return mqtt.topics.some((source) => source.topic === topic);
+    const topic = amqpOf(view).queue({ vhost, name })?.topic;
+    return topic !== undefined && dataPlane.parts.subscribers?.reads(topic) === true;
   });
 }

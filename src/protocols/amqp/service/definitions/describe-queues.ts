@@ -1,6 +1,7 @@
 import { type CallContext, countdown } from "../../../../base/call-context.js";
 import type { NodeId } from "../../../../base/ids.js";
 import { type AmqpQueueDescription, type AmqpQueueStatus, compareNames } from "../../model/descriptions.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { listObjects } from "./list-objects.js";
@@ -74,7 +75,7 @@ export async function queueDescriber(
 
 /** Lists the fields one by one, because a literal that begins with a spread costs a hidden class for each queue. */
 function describe({ view, queues }: AmqpRouting, { spec, kind, rules, topic }: AmqpQueue, status: Partial<AmqpQueueStatus>): AmqpQueueDescription {
-  const stored = kind === "temporary" ? undefined : view.amqp.queue(spec);
+  const stored = kind === "temporary" ? undefined : amqpOf(view).queue(spec);
   return {
     vhost: spec.vhost,
     name: spec.name,
@@ -87,7 +88,7 @@ function describe({ view, queues }: AmqpRouting, { spec, kind, rules, topic }: A
     topic,
     group: stored?.group === undefined ? undefined : queues.view.group(stored.group)?.name,
     ownsTopic: stored?.ownsTopic ?? false,
-    policy: stored === undefined ? view.amqp.policyFor(rules.type, spec)?.name : stored.policy,
+    policy: stored === undefined ? amqpOf(view).policyFor(rules.type, spec)?.name : stored.policy,
     nodeId: status.nodeId,
     ready: status.ready,
     unacknowledged: status.unacknowledged,
@@ -113,7 +114,7 @@ async function readNumbers(
     const nodeId = leaders?.size === 1 ? [...leaders][0] : undefined;
     const publishedPerSecond = traffic?.recordsIn;
     if (queue.kind === "stream") return { nodeId, publishedPerSecond, deliveredPerSecond: traffic?.recordsOut };
-    const group = groups?.get(routing.view.amqp.queue(queue.spec)?.group ?? 0);
+    const group = groups?.get(amqpOf(routing.view).queue(queue.spec)?.group ?? 0);
     if (group === undefined || group.unreportedPartitions > 0) return { nodeId, publishedPerSecond };
     const { waiting, retrying, running: unacknowledged, delayed, workers: consumers, donePerSecond: acknowledgedPerSecond = 0, failedPerSecond = 0 } = group;
     const deliveredPerSecond = acknowledgedPerSecond + failedPerSecond;

@@ -15,6 +15,7 @@ import { checkPolicyDefinition, POLICY_KEYS } from "../../model/policy-definitio
 import { belongsToClient, checkQueueSpec, checkSameQueue, isTemporary } from "../../model/queue-rules.js";
 import { tableOfJson } from "../../model/table-json.js";
 import { type AmqpName, type BindingSpec, EXCHANGE_TYPES, type PolicySpec } from "../../model/topology.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import { checkPolicyPattern } from "../../state/policy-table.js";
 import { isMadeStoredName } from "../temporary/names/queue-names.js";
 import { RESERVED_PREFIX } from "../topology/requests.js";
@@ -114,7 +115,7 @@ export function bindingSteps(importing: Importing): Step[] {
   const { routing, file } = importing;
   // JSON has lost the types of the arguments, so the comparison with existing bindings must ignore them.
   const destinations = new Set(file.bindings.map(({ destination }) => destination));
-  const candidates = [...new Set(file.bindings.map(({ vhost }) => vhost))].flatMap((vhost) => routing.view.amqp.bindings(vhost));
+  const candidates = [...new Set(file.bindings.map(({ vhost }) => vhost))].flatMap((vhost) => amqpOf(routing.view).bindings(vhost));
   const present = new Set(candidates.flatMap((each) => (destinations.has(each.destination) ? JSON.stringify([each.vhost, bindingName(each)]) : [])));
   return file.bindings.map(({ vhost, source, destination, destination_type: type, routing_key: routingKey, arguments: json }) => {
     const spec = { vhost, source, destination, destinationType: type as BindingSpec["destinationType"], routingKey, arguments: tableOfJson(json) };

@@ -7,6 +7,7 @@ import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
 import { queueRulesOf } from "../../model/queue-rules.js";
 import type { AmqpName, BindingSpec, PolicySpec, StoredQueueInfo } from "../../model/topology.js";
 import type { AuthoredObject } from "../../state/amqp-info.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import { checkPolicyPattern, PolicyTable, revised } from "../../state/policy-table.js";
 import type { KnownTopology } from "../topology/known-topology.js";
 import { change } from "../topology/requests.js";
@@ -26,7 +27,7 @@ async function join(known: KnownTopology, object: AuthoredObject, present: Autho
 }
 
 export async function joinQueueAuthors(known: KnownTopology, { vhost, name }: AmqpName, by: TopologyCall): Promise<void> {
-  const { amqp } = known.routing.view;
+  const amqp = amqpOf(known.routing.view);
   const queue = amqp.queue({ vhost, name });
   if (queue?.authors !== undefined)
     await join(known, { vhost, name, id: queue.id }, queue.authors, toDeadLetter(amqp, queue, queue.rules.deadLetterExchange ?? ""), by);
@@ -41,7 +42,7 @@ export async function joinExchangeAuthors(known: KnownTopology, { vhost, name }:
 
 /** The caller has the permissions of the binding. */
 export async function joinBindingAuthors(known: KnownTopology, binding: BindingSpec, by: TopologyCall): Promise<void> {
-  const present = known.routing.view.amqp.binding(binding)?.authors;
+  const present = amqpOf(known.routing.view).binding(binding)?.authors;
   if (present !== undefined) await join(known, pack(binding), present, [], by);
 }
 
@@ -65,7 +66,7 @@ const contentOf = ({ pattern, applyTo, priority, definition }: PolicySpec): stri
 
 export function toApply({ routing: { view } }: Pick<KnownTopology, "routing">, given: PolicySpec): Permission[] {
   checkPolicyPattern(given);
-  const { amqp } = view;
+  const amqp = amqpOf(view);
   const policy = revised(given, view.featureLevel);
   const table = new PolicyTable();
   for (const other of amqp.policies(policy.vhost)) if (other.priority >= policy.priority) table.set(other);

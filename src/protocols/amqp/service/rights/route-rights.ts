@@ -6,6 +6,7 @@ import type { QuireError } from "../../../../base/errors.js";
 import type { AuthoredRoute, Suspension } from "../../../../server/security/author-rights.js";
 import { describeObject } from "../../model/amqp-refusals.js";
 import type { AmqpName, AmqpQueueSpec, QueueRules } from "../../model/topology.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpQueue } from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import type { Link, RouteGuard } from "../topology/router.js";
@@ -43,7 +44,7 @@ export class RouteRights implements RouteGuard {
     if (suspension !== undefined || origin === undefined || !hasDenials) return suspension?.refuse();
     const { view, authorRights } = this.#parts;
     // Otherwise a user who is denied a queue could collect its messages from a shared dead-letter exchange.
-    return authorRights.refusal(routeOf(link), [...this.#needsOf(link), ...toUseQueue(view.amqp, "read", origin).map(implied)]);
+    return authorRights.refusal(routeOf(link), [...this.#needsOf(link), ...toUseQueue(amqpOf(view), "read", origin).map(implied)]);
   }
 
   holdsBack(link: Link): boolean {
@@ -74,13 +75,13 @@ export class RouteRights implements RouteGuard {
   #forgetResumed(): void {
     const { view, authorRights } = this.#parts;
     for (const [key, { link }] of this.#suspended) {
-      const present = "source" in link ? view.amqp.binding(link) : view.amqp.exchange(link.of);
+      const present = "source" in link ? amqpOf(view).binding(link) : amqpOf(view).exchange(link.of);
       if (present !== key || authorRights.works(link.authors, this.#needsOf(link))) this.#suspended.delete(key);
     }
   }
 
   #needsOf(link: Link): Permission[] {
-    return "source" in link ? toBind(this.#parts.view.amqp, link) : toAlternate(link.of, link.name);
+    return "source" in link ? toBind(amqpOf(this.#parts.view), link) : toAlternate(link.of, link.name);
   }
 }
 
@@ -101,7 +102,7 @@ export class DeadLetterRights {
   readonly #decisions = new Map<object, QuireError | undefined>();
 
   constructor(parts: Parts, queue: AmqpQueueSpec, { type, deadLetterExchange = "" }: QueueRules) {
-    const { amqp } = parts.view;
+    const amqp = amqpOf(parts.view);
     const policy = amqp.policyFor(type, queue);
     const [kind, title] = ["dead-letter-exchange", `the dead-letter route of ${describeObject("queue", queue)}`] as const;
     const ofPolicy =
@@ -136,6 +137,6 @@ export class DeadLetterRights {
     const reach = toReach(queue);
     if (!this.#isDirect) return reach;
     const onTarget = [onQueue("write", spec), onQueue("create", spec)].find((each) => authorRights.allows(authors, [...this.#needed, ...reach, each]));
-    return onTarget === undefined ? [...reach, ...onTopicOf(view.amqp, "write", spec)] : reach;
+    return onTarget === undefined ? [...reach, ...onTopicOf(amqpOf(view), "write", spec)] : reach;
   }
 }

@@ -3,6 +3,7 @@ import type { Authored } from "../../../../base/access/authors.js";
 import type { AmqpObject } from "../../model/descriptions.js";
 import { fieldOf, stringOf } from "../../model/field-table.js";
 import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { toApply } from "./declare-routes.js";
 import { toAlternate, toBind, toDeadLetter } from "./route-needs.js";
@@ -11,7 +12,7 @@ const ROUTE_KEYS = ["dead-letter-exchange", "dead-letter-routing-key", ALTERNATE
 
 /** Returns the route that a listed object declares, with the permissions that it needs for every message. */
 export function storedRoute(routing: AmqpRouting, { kind, spec }: AmqpObject): (Authored & { needs(): Permission[] }) | undefined {
-  const { amqp } = routing.view;
+  const amqp = amqpOf(routing.view);
   switch (kind) {
     case "policy":
       return ROUTE_KEYS.some((key) => key in spec.definition) ? { authors: spec.authors, needs: () => toApply({ routing }, spec) } : undefined;

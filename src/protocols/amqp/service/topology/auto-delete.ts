@@ -3,6 +3,7 @@ import { QuireError } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
 import { toRefusal } from "../../../../server/routing/peer-outcome.js";
 import type { ExchangeInfo } from "../../model/topology.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import type { Binding } from "./binding-index.js";
 import type { Router } from "./router.js";
@@ -43,7 +44,7 @@ export class AutoDelete {
 
   /** Must be called after the router has removed a binding. */
   unbound({ vhost, source, exchangeId }: Binding): void {
-    const { amqp } = this.#routing.view;
+    const amqp = amqpOf(this.#routing.view);
     const exchange = amqp.exchange({ vhost, name: source });
     if (exchange?.id !== exchangeId || !exchange.autoDelete || this.#parts.router.hasBindings(exchange)) return;
     this.forget(exchangeId);

@@ -9,6 +9,7 @@ import { fieldOf, stringOf } from "../../model/field-table.js";
 import { pack } from "../../model/packed.js";
 import { ALTERNATE_EXCHANGE } from "../../model/policy-definition.js";
 import type { AmqpName, BindingSpec, ExchangeInfo, ExchangeSpec } from "../../model/topology.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpQueue } from "../amqp-queue.js";
 import { authorsFor, joinBindingAuthors, joinExchangeAuthors } from "../rights/declare-routes.js";
 import { toAlternate, toBind } from "../rights/route-needs.js";
@@ -62,7 +63,7 @@ export async function deleteExchange(known: KnownTopology, at: AmqpName, { ifUnu
 
 export async function bind(known: KnownTopology, binding: BindingSpec, by: TopologyCall): Promise<void> {
   const { vhost, source, destination, destinationType } = binding;
-  const { amqp: stored } = known.routing.view;
+  const stored = amqpOf(known.routing.view);
   const { exchange, queue } = await endsOf(known, binding, by);
   const at = { vhost, name: destination };
   if (exchange === undefined) throw exchangeNotFound({ vhost, name: source });
@@ -89,7 +90,7 @@ export async function unbind(known: KnownTopology, binding: BindingSpec, by: Top
       if (!(thrown instanceof QuireError && thrown.reason === "QUEUE_NOT_FOUND")) throw thrown;
     });
   }
-  await (known.routing.view.amqp.binding(binding) ? change(known, { kind: "unbind", binding: pack(binding) }, by) : known.changes.awaitBrokers());
+  await (amqpOf(known.routing.view).binding(binding) ? change(known, { kind: "unbind", binding: pack(binding) }, by) : known.changes.awaitBrokers());
 }
 
 interface Ends {

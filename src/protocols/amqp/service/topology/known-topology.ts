@@ -3,6 +3,7 @@ import { toRefusal } from "../../../../server/routing/peer-outcome.js";
 import type { AmqpMessage } from "../../model/message.js";
 import type { AmqpName, BindingSpec, ExchangeInfo, PolicySpec, QueueType, StoredQueueInfo } from "../../model/topology.js";
 import type { AmqpChange, AmqpView } from "../../state/amqp-info.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpQueue } from "../amqp-queue.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 import { RouteRights } from "../rights/route-rights.js";
@@ -30,7 +31,7 @@ export class KnownTopology implements TopologyView {
   constructor(routing: AmqpRouting, temporary: TemporaryQueues) {
     this.routing = routing;
     this.temporary = temporary;
-    this.#stored = routing.view.amqp;
+    this.#stored = amqpOf(routing.view);
     this.#lease = new MetadataLease(routing);
     this.router = new Router(this.#stored, (at) => this.queue(at), new RouteRights(routing));
     this.changes = new StoredChanges(routing);

@@ -5,6 +5,7 @@ import type { NodeId } from "../../../../base/ids.js";
 import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
 import { toRefusal } from "../../../../server/routing/peer-outcome.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 
 /** Shorter than the time for which a change waits for a broker. The difference allows for clocks that run at different rates. */
@@ -118,7 +119,7 @@ export class MetadataLease {
     const { signal } = ownCall(() => RENEWAL_MS_MAX);
     const missed = this.#missed;
     const answer = missed ?? (await this.#askInTime());
-    const isCurrent = (): boolean => answer !== undefined && view.ready && view.amqp.version >= answer.version;
+    const isCurrent = (): boolean => answer !== undefined && view.ready && amqpOf(view).version >= answer.version;
     if (!isCurrent()) await awaitView(this.#routing, answer === undefined ? PAUSE_MS : RENEWAL_MS_MAX, signal, isCurrent);
     if (answer === undefined || !isCurrent()) {
       this.#missed ??= answer;

@@ -16,6 +16,7 @@ import { pack } from "../../model/packed.js";
 import { adoptedTopicOf, checkQueueSpec, checkSameQueue, isTemporary, queueRulesOf, withDefaultType } from "../../model/queue-rules.js";
 import type { AmqpName, AmqpQueueSpec } from "../../model/topology.js";
 import type { DeclareAmqpQueue, ExistingTopic } from "../../state/amqp-info.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpQueue, QueueCounts } from "../amqp-queue.js";
 import { authorsFor, joinQueueAuthors } from "../rights/declare-routes.js";
 import { onTopicOf, toReach } from "../rights/route-needs.js";
@@ -56,7 +57,7 @@ export async function declareQueue(known: KnownTopology, given: AmqpQueueSpec, b
   return await retrying(known.routing, by.call, isRace, async () => {
     await begin(known, [onQueue("create", spec)], by);
     const queue = await lookUpQueue(known, spec, by.call);
-    const defaultType = view.amqp.defaultQueueType(spec.vhost);
+    const defaultType = amqpOf(view).defaultQueueType(spec.vhost);
     // A restored queue, or one that exists, may be older than the default.
     const takesDefault = queue === undefined ? existing === undefined : queue.rules.type === defaultType;
     const typed = takesDefault ? withDefaultType(spec, defaultType) : spec;
@@ -139,14 +140,14 @@ export async function useQueue(known: KnownTopology, at: AmqpName, use: "read" |
   }
   if (queue === undefined) throw amqpQueueNotFound(at);
   if (use === "read" || by.connection !== undefined) checkOwner(queue, by);
-  if (use === "read") await call.require(onTopicOf(known.routing.view.amqp, "read", at));
+  if (use === "read") await call.require(onTopicOf(amqpOf(known.routing.view), "read", at));
   return queue;
 }
 
 /** As in RabbitMQ, a missing queue is not an error. */
 export async function deleteQueue(known: KnownTopology, at: AmqpName, options: QueueDeletion, by: TopologyCall): Promise<number> {
   await begin(known, [onQueue("delete", at)], by);
-  const info = known.routing.view.amqp.queue(at);
+  const info = amqpOf(known.routing.view).queue(at);
   if (options.id !== undefined && options.id !== info?.id) return 0;
   const queue = await lookUpQueue(known, at, by.call);
   if (queue?.kind === "temporary") {

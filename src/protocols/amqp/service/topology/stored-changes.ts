@@ -7,6 +7,7 @@ import { awaitBrokers, BROKER_WAIT_MS_MAX } from "../../../../server/routing/awa
 import { awaitView } from "../../../../server/routing/await-view.js";
 import { toRefusal } from "../../../../server/routing/peer-outcome.js";
 import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 
 /** The maximum time for all attempts together, unless the caller's deadline is earlier. */
@@ -52,7 +53,7 @@ export class StoredChanges {
     const outcome = await retrying(this.#routing, context, isFailover, () =>
       this.#routing.amqp.calls.change({ command }, ownCall(countdown(clock, ATTEMPT_MS_MAX), context.signal)),
     );
-    const isVisible = (): boolean => view.amqp.version >= outcome.version;
+    const isVisible = (): boolean => amqpOf(view).version >= outcome.version;
     const visible = isVisible() ? undefined : awaitView(this.#routing, Math.min(RETRY_MS_MAX, context.remainingMs()), context.signal, isVisible);
     await Promise.all([visible, this.awaitBrokers(outcome.version)]);
     if (!isVisible()) throw new QuireError("NOT_READY", `the change is committed, but broker ${view.self} has not received it yet; try again`);
@@ -60,7 +61,7 @@ export class StoredChanges {
   }
 
   /** A declaration that changes nothing needs this too, because the same one of another client may still be on its way to the brokers. */
-  awaitBrokers(version = this.#routing.view.amqp.version): Promise<void> {
+  awaitBrokers(version = amqpOf(this.#routing.view).version): Promise<void> {
     if (version > this.#spread.version) this.#spread = { version, done: this.#outlastLeases(version) };
     return this.#spread.done;
   }

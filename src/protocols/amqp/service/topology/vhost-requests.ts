@@ -6,6 +6,7 @@ import { onVhost } from "../../model/amqp-permissions.js";
 import { amqpNotEnabled, preconditionFailed } from "../../model/amqp-refusals.js";
 import { checkPolicyDefinition } from "../../model/policy-definition.js";
 import { type AmqpName, type PolicySpec, QUEUE_TYPES, type QueueType } from "../../model/topology.js";
+import { amqpOf } from "../../state/local-amqp.js";
 import { authoredPolicy } from "../rights/declare-routes.js";
 import type { TopologyCall } from "../topology-port.js";
 import type { KnownTopology } from "./known-topology.js";
@@ -14,8 +15,8 @@ import { begin, change, checkShortText } from "./requests.js";
 export async function createVhost(known: KnownTopology, vhost: string, by: TopologyCall, defaultQueueType?: QueueType): Promise<void> {
   checkShortText("the name of the vhost", vhost, 1);
   await begin(known, [onVhost("create", vhost)], by);
-  const { amqp, featureLevel } = known.routing.view;
-  if (defaultQueueType === undefined || defaultQueueType === (amqp.defaultQueueType(vhost) ?? "classic")) {
+  const { featureLevel } = known.routing.view;
+  if (defaultQueueType === undefined || defaultQueueType === (amqpOf(known.routing.view).defaultQueueType(vhost) ?? "classic")) {
     await (known.hasVhost(vhost) ? known.changes.awaitBrokers() : change(known, { kind: "create-vhost", vhost }, by));
     return;
   }

@@ -133,8 +133,8 @@ export class ExchangeLetters {
 
   /** Changes with the rules and the stored routes. */
   get #versions(): string {
-    const { access, amqp } = this.#partition.services.view;
-    return `${access.version} ${amqp.version}`;
+    const { view } = this.#partition.services;
+    return `${view.access.version} ${view.sectionVersion("amqp")}`;
   }
 
   #deny(offset: number, versions: string): void {

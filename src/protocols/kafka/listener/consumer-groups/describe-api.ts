@@ -6,6 +6,7 @@ import type { Assignment, DescribedGroup, Member as DescribedMember } from "../.
 import type { ConsumerGroup, Member } from "../../state/groups/consumer/consumer-group.js";
 import { ConsumerMembership } from "../../state/groups/consumer/consumer-membership.js";
 import type { PartitionSet } from "../../state/groups/consumer/partition-set.js";
+import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
 import type { KafkaCall } from "../server/api.js";
 
 /** `MemberType` of the members of this protocol. */
@@ -14,7 +15,7 @@ const CONSUMER = 1;
 /** @throws QuireError if this broker cannot answer for the group */
 export async function describeGroup({ dataPlane }: Routing, groupId: string, call: KafkaCall): Promise<DescribedGroup> {
   if (!(await call.may("describe", "group", groupId))) return { groupId, errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED };
-  const membership = dataPlane.kafkaGroups.of(groupId).membership(groupId);
+  const membership = kafkaGroupsOf(dataPlane).of(groupId).membership(groupId);
   // After this code, clients ask again with DescribeGroups.
   if (!(membership instanceof ConsumerMembership))
     return { groupId, errorCode: ErrorCode.GROUP_ID_NOT_FOUND, errorMessage: "no group of the consumer protocol has this id" };

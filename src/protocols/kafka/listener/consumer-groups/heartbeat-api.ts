@@ -15,6 +15,7 @@ import { ASSIGNORS, AWAY, JOIN, type Profile } from "../../state/groups/consumer
 import { ConsumerMembership } from "../../state/groups/consumer/consumer-membership.js";
 import { partitionSet } from "../../state/groups/consumer/partition-set.js";
 import type { Refusal } from "../../state/groups/kafka-groups-port.js";
+import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
 import type { KafkaCall } from "../server/api.js";
 import { checkPattern, type TopicPatterns } from "./topic-patterns.js";
 
@@ -45,7 +46,7 @@ export async function answerHeartbeat(routing: Routing, patterns: TopicPatterns,
 }
 
 function membershipOf({ dataPlane }: Routing, { groupId, memberEpoch }: Request): ConsumerMembership | Refusal {
-  const coordinator = dataPlane.kafkaGroups.of(groupId);
+  const coordinator = kafkaGroupsOf(dataPlane).of(groupId);
   if (memberEpoch !== JOIN) {
     const known = coordinator.membership(groupId);
     return known instanceof ConsumerMembership ? known : { refusal: "UNKNOWN_MEMBER_ID", message: "the group has no such member; join again" };

@@ -1,12 +1,13 @@
 /** OffsetCommit, TxnOffsetCommit and OffsetDelete. */
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { kafkaGroupLimits } from "../../../../base/limits.js";
-import { holdInTransaction } from "../../../../core/broker/kafka-transactions/hold-in-transaction.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type { OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitResponse } from "../../protocol/generated/offset-commit.js";
 import type { OffsetDeleteRequest, OffsetDeleteResponse } from "../../protocol/generated/offset-delete.js";
 import type { TxnOffsetCommitRequest, TxnOffsetCommitResponse } from "../../protocol/generated/txn-offset-commit.js";
+import { holdInTransaction } from "../../state/groups/hold-in-transaction.js";
 import type { Committer, OffsetToCommit, Refusal } from "../../state/groups/kafka-groups-port.js";
+import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
 import type { KafkaCall } from "../server/api.js";
 import { lookUpPartitions } from "../transactions/look-up-partitions.js";
 import type { GroupEdge } from "./group-edge.js";
@@ -21,7 +22,7 @@ interface Commits extends Pick<OffsetCommitRequest, "groupId" | "retentionTimeMs
 export function offsetCommit(edge: GroupEdge, request: OffsetCommitRequest, call: KafkaCall): Promise<OffsetCommitResponse> {
   const { groupId } = request;
   return putOffsets(edge, request, call, async (offsets) => {
-    const coordinator = edge.routing.dataPlane.kafkaGroups.of(groupId);
+    const coordinator = kafkaGroupsOf(edge.routing.dataPlane).of(groupId);
     return coordinator.checkCommit(groupId, committerOf(request, false)) ?? (await coordinator.commitOffsets(groupId, offsets));
   });
 }
@@ -33,7 +34,7 @@ export async function txnOffsetCommit(edge: GroupEdge, request: TxnOffsetCommitR
   return await putOffsets(edge, { ...request, retentionTimeMs: -1 }, call, async (offsets) => {
     const { transactions, dataPlane } = edge.routing;
     const hold = { producer: { transactionalId, producerId, producerEpoch }, groupId, committer: committerOf(request, true), offsets };
-    const outcome = await holdInTransaction(transactions, dataPlane.kafkaGroups.of(groupId), hold);
+    const outcome = await holdInTransaction(transactions, kafkaGroupsOf(dataPlane).of(groupId), hold);
     // Producers know only the error of the classic protocol.
     return outcome?.refusal === "STALE_MEMBER_EPOCH" ? { refusal: "ILLEGAL_GENERATION" } : outcome;
   });
@@ -84,7 +85,7 @@ export function offsetDelete(edge: GroupEdge, { groupId, topics }: OffsetDeleteR
   const refuse = (errorCode: number): OffsetDeleteResponse => ({ errorCode });
   return edge.withGroup(call, { operation: "delete", groupId }, refuse, async () => {
     const find = await lookUpPartitions(edge.routing, "read", topics, call);
-    const coordinator = edge.routing.dataPlane.kafkaGroups.of(groupId);
+    const coordinator = kafkaGroupsOf(edge.routing.dataPlane).of(groupId);
     const group = coordinator.summary(groupId);
     if (group === undefined) return refuse(ErrorCode.GROUP_ID_NOT_FOUND);
     if (group.state !== "Empty" && group.protocolType !== "consumer") return refuse(ErrorCode.NON_EMPTY_GROUP);

@@ -8,6 +8,7 @@ import type { DescribedGroup, DescribeGroupsRequest, DescribeGroupsResponse } fr
 import type { ListGroupsRequest, ListGroupsResponse } from "../../protocol/generated/list-groups.js";
 import { ClassicMembership } from "../../state/groups/classic/classic-membership.js";
 import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.js";
+import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
 import type { KafkaCall } from "../server/api.js";
 import { authorizedOperations } from "../server/authorized-operations.js";
 import { deleteShareGroup, isShareGroup } from "../share-groups/share-admin.js";
@@ -60,7 +61,7 @@ export async function listGroups(
   { statesFilter, typesFilter }: ListGroupsRequest,
   call: KafkaCall,
 ): Promise<ListGroupsResponse> {
-  const { kafkaGroups } = routing.dataPlane;
+  const kafkaGroups = kafkaGroupsOf(routing.dataPlane);
   if (!routing.view.ready) return LOADING;
   const names = await native.namesHere(call).catch((thrown: unknown) => {
     if (!(thrown instanceof QuireError)) throw thrown;

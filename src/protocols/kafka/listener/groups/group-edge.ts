@@ -3,6 +3,7 @@ import type { Routing } from "../../../../server/routing/routing.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.js";
 import type { Refusal } from "../../state/groups/kafka-groups-port.js";
+import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 import { toErrorCode } from "../server/to-error-code.js";
 import { NativeGroups } from "./native-groups.js";
@@ -39,7 +40,7 @@ export class GroupEdge {
   ): Promise<Response> {
     if (!(await call.may(operation, "group", groupId))) return refuse(ErrorCode.GROUP_AUTHORIZATION_FAILED);
     try {
-      return await answer(this.routing.dataPlane.kafkaGroups.of(groupId));
+      return await answer(kafkaGroupsOf(this.routing.dataPlane).of(groupId));
     } catch (thrown) {
       // Before its first group, a cluster has no coordinators. FindCoordinator creates them.
       return refuse(thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND" ? ErrorCode.NOT_COORDINATOR : toErrorCode(thrown, "group"));

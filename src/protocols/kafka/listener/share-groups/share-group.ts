@@ -7,6 +7,7 @@ import type { QueueGroupInfo, QueuesView } from "../../../../core/cluster/queue-
 import { checkShareLevel } from "../../../../server/routing/queues/share-settings.js";
 import type { Routing } from "../../../../server/routing/routing.js";
 import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.js";
+import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
 import { need } from "../admin/admin-steps.js";
 import { refuse, shown } from "../admin/refusal.js";
 import type { KafkaCall } from "../server/api.js";
@@ -52,7 +53,7 @@ export async function checkGroup(routing: Routing, name: string, operation: "rea
 /** @throws QuireError if this broker does not coordinate the group */
 export function coordinatorOf({ dataPlane }: Routing, name: string): KafkaGroupCoordinator {
   try {
-    return dataPlane.kafkaGroups.of(name);
+    return kafkaGroupsOf(dataPlane).of(name);
   } catch (thrown) {
     if (thrown instanceof QuireError && thrown.reason === "TOPIC_NOT_FOUND") refuse("NOT_COORDINATOR", "there are no coordinators yet; send FindCoordinator");
     throw thrown;

@@ -2,14 +2,14 @@ import { sumOf } from "../../../../base/algorithms/sum-of.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { ReplicaSetId, Term } from "../../../../base/ids.js";
 import { kafkaGroupLimits } from "../../../../base/limits.js";
-import type { Clock, ClusterTime, Logger, Random } from "../../../../base/ports.js";
 import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { leaderUnknown } from "../../../../base/refusals.js";
 import type { TransactionId } from "../../../../base/transaction-id.js";
-import { type ConfirmOptions, confirm } from "../../../../core/broker/partition/confirm-read.js";
+import type { LeaderServices } from "../../../../core/broker/leader-services.js";
+import { confirm } from "../../../../core/broker/partition/confirm-read.js";
 import type { ModuleStates } from "../../../../core/broker/partition/partition-module.js";
 import { CombiningWriter } from "../../../../core/broker/transactions/combining-writer.js";
-import type { ClusterView, TopicPartition } from "../../../../core/cluster/view.js";
+import type { TopicPartition } from "../../../../core/cluster/view.js";
 import type { Replica } from "../../../../core/replica/replica-ports.js";
 import { expirySteps } from "./expiry-steps.js";
 import { checkGroupId, memoryFull, stepTooLarge, storeFull, tooManyGroups } from "./group-refusals.js";
@@ -29,16 +29,8 @@ import { membershipClasses } from "./membership-classes.js";
 import { offsetBytes } from "./stored-group.js";
 import { StoredGroups } from "./stored-groups.js";
 
-export interface KafkaGroupServices extends ConfirmOptions {
-  readonly view: ClusterView;
-  readonly clock: Clock;
-  readonly time: ClusterTime;
-  readonly random: Random;
-  readonly logger: Logger;
+export interface KafkaGroupServices extends LeaderServices {
   readonly settings: KafkaGroupSettings;
-  readonly replicaOf: (id: ReplicaSetId) => Replica | undefined;
-  /** Whether the cluster metadata shows that the partition was deleted. False for a partition that this broker does not know yet. */
-  readonly isDeleted: (id: ReplicaSetId) => boolean;
 }
 
 const NO_OFFSET = { offset: -1, leaderEpoch: -1, metadata: "" } as const;

@@ -3,4 +3,9 @@ import type { PartitionModule } from "../../../../core/broker/partition/partitio
 import { StoredGroups } from "./stored-groups.js";
 
 /** `LocalKafkaGroups` manages the partitions that this broker leads. */
-export const kafkaGroupsModule: PartitionModule = { entryKinds: [EntryKind.kafkaGroupSteps], section: { tag: 13, version: 1 }, stateClass: StoredGroups };
+export const kafkaGroupsModule: PartitionModule = {
+  name: "kafka-groups",
+  entryKinds: [EntryKind.kafkaGroupSteps],
+  section: { tag: 13, version: 1 },
+  stateClass: StoredGroups,
+};

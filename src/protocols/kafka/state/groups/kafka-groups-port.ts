@@ -20,8 +20,6 @@ export interface KafkaGroupSettings {
   readonly sessionTimeoutMs: number;
 }
 
-export const defaultKafkaGroupSettings: KafkaGroupSettings = { initialRebalanceDelayMs: 300, offsetsRetentionMs: 7 * 86_400_000, sessionTimeoutMs: 45_000 };
-
 /** The protocol by which members join: JoinGroup and SyncGroup, or ConsumerGroupHeartbeat. */
 export type GroupType = "classic" | "consumer";
 

@@ -2,6 +2,7 @@ import { assert } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
 import { KAFKA_GROUPS_TOPIC } from "../../../../base/topics/coordinator-topic.js";
+import type { LeaderPart, LeaderParts } from "../../../../core/broker/partition/leader-parts.js";
 import { PartitionState } from "../../../../core/broker/partition/partition-state.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import type { Replica } from "../../../../core/replica/replica-ports.js";
@@ -12,8 +13,10 @@ import { kafkaCoordinatorOf } from "./kafka-groups-port.js";
 const EXPIRY_MS_MAX = 60_000;
 const EXPIRY_MS_MIN = 100;
 
+export const kafkaGroupsOf = ({ parts }: { readonly parts: LeaderParts }): LocalKafkaGroups => parts.get(LocalKafkaGroups);
+
 /** The coordinators of Kafka's groups among the partitions that this broker leads. Without any, it has no timer. */
-export class LocalKafkaGroups {
+export class LocalKafkaGroups implements LeaderPart {
   readonly #services: KafkaGroupServices;
   /** By partition number. */
   readonly #led = new Map<number, { readonly coordinator: KafkaGroupCoordinator; readonly unwatch: () => void }>();

@@ -1,11 +1,11 @@
 import { sumOf } from "../../../../base/algorithms/sum-of.js";
-import type { ReplicaSetId } from "../../../../base/ids.js";
+import type { LogIndex, ReplicaSetId } from "../../../../base/ids.js";
 import { kafkaGroupLimits } from "../../../../base/limits.js";
 import type { Frame } from "../../../../base/records/frame.js";
 import { type TransactionId, transactionName } from "../../../../base/transaction-id.js";
 import { corruptEntry, readEntrySteps } from "../../../../core/broker/formats/corrupt-entry.js";
 import { checkVersion } from "../../../../core/broker/formats/job-index.js";
-import type { ModuleState } from "../../../../core/broker/partition/partition-module.js";
+import { CoordinatedOffsets, type GroupOffsetList } from "../../../../core/broker/transactions/participant/coordinated-offsets.js";
 import type { GroupStep, GroupStepResult } from "./group-steps.js";
 import {
   fromRow,
@@ -32,7 +32,7 @@ export interface Holder extends TransactionId {
 const ENTRY_VERSION = 1;
 
 /** The replicated state of a partition of `$groups`: the members and offsets of its groups. */
-export class StoredGroups implements ModuleState {
+export class StoredGroups extends CoordinatedOffsets {
   readonly #groups = new Map<string, StoredGroup>();
   readonly #holders = new Map<string, Holder>();
   #bytes = 0;
@@ -80,7 +80,19 @@ export class StoredGroups implements ModuleState {
     }
   }
 
-  /** Applies one step of the entry at log index `index`. The entries of another module may call this too. */
+  endTransaction({ producerId, epoch }: TransactionId, commit: boolean, index: LogIndex): void {
+    this.step({ kind: "end", producerId, epoch, commit }, index);
+  }
+
+  listOffsets(): GroupOffsetList[] {
+    const rowsOf = (offsets: Offsets): GroupOffsetList["offsets"] => [...offsets].map(([id, { offset }]) => [id, offset]);
+    return [...this.#groups].flatMap(([group, { offsets, held }]) => [
+      { group, offsets: rowsOf(offsets) },
+      ...[...held].map(([transaction, some]) => ({ group, transaction, offsets: rowsOf(some) })),
+    ]);
+  }
+
+  /** Applies one step of the entry at log index `index`. */
   step(step: GroupStep, index: number): GroupStepResult {
     switch (step.kind) {
       case "members":

@@ -6,6 +6,7 @@ import { topicNotFound } from "../../../../base/refusals.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import { abortable } from "../../../../base/waiting.js";
 import { mapSome } from "../../../../server/routing/map-some.js";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import { exportRows, persistentIn, persistentSessionsIn } from "../../state/sessions/backup/export-rows.js";
 import type { RestoredPartition, RestoreStep } from "../../state/sessions/backup/restore-steps.js";
 import { type RowOf, savedLimits } from "../../state/sessions/backup/saved-rows.js";
@@ -99,7 +100,7 @@ export class SessionBackup {
     });
     for (const { id } of partitions) sources.delete(id);
     const others = await mapSome([...sources.keys()], SOURCES_AT_A_TIME, async (id) => [id, (await mqtt.ranges.of(id)).readableOffset] as const);
-    const mappings = hasSameMappings && view.featureLevel >= EXACT_COPIES_LEVEL && { mappingsVersion: view.mqtt.version };
+    const mappings = hasSameMappings && view.featureLevel >= EXACT_COPIES_LEVEL && { mappingsVersion: mqttOf(view).version };
     return await this.#step(coordinator, { kind: "restore", origin, pages, partitions, others, ...mappings });
   }
 
@@ -151,7 +152,7 @@ export class SessionBackup {
     await writer.commit({ kind: "confirm" });
     const sources = this.#sourcesOf(tables);
     const topicIds = [...new Set(sources.map(([, , topicId]) => topicId))];
-    const image = { id: random.uuid(), pages: exportRows(tables, sources, view.mqtt.version), sessions: persistentSessionsIn(tables), topicIds };
+    const image = { id: random.uuid(), pages: exportRows(tables, sources, mqttOf(view).version), sessions: persistentSessionsIn(tables), topicIds };
     await abortable(new Promise<void>((resolve) => outboxRelay.after(tables.outbox.entries.keys(), resolve)), signal);
     return image;
   }

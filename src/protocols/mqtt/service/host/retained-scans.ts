@@ -2,6 +2,7 @@ import { QuireError } from "../../../../base/errors.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { StoredMessage } from "../../model/message.js";
 import { type Grant, grantedQos } from "../../model/subscription.js";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import type { Cut, Scan, ScanProgress } from "../../state/sessions/steps.js";
 import type { RetainedPage } from "../retained-port.js";
 import { expected } from "../retrying.js";
@@ -61,7 +62,7 @@ export class RetainedScans {
     const { view, mqtt } = this.#session.host.routing;
     const { mappings } = mqtt;
     // The scan may have begun on a broker with newer mappings.
-    if (view.mqtt.version < mappingsVersion || cut.some(([id]) => view.partitionOf(id) === undefined)) await mappings.catchUp();
+    if (mqttOf(view).version < mappingsVersion || cut.some(([id]) => view.partitionOf(id) === undefined)) await mappings.catchUp();
     const sources = new Map(mappings.sourcesOf(filter).map((source) => [source.id, source]));
     for (const [at, [id, before]] of cut.entries()) {
       const source = sources.get(id);
@@ -75,8 +76,8 @@ export class RetainedScans {
   #progress({ filter, cut, mappingsVersion }: Scan, source: ReplicaSetId, next: string | undefined): ScanProgress {
     const { view, mqtt } = this.#session.host.routing;
     const left = cut.slice(cut.findIndex(([id]) => id === source) + (next === undefined ? 1 : 0));
-    if (left.length > 0 || view.mqtt.version <= mappingsVersion) return { cut: left, after: next ?? "", mappingsVersion };
-    return { cut: mqtt.mappings.sourcesOf(filter).map(({ id }) => [id, 0]), after: "", mappingsVersion: view.mqtt.version };
+    if (left.length > 0 || mqttOf(view).version <= mappingsVersion) return { cut: left, after: next ?? "", mappingsVersion };
+    return { cut: mqtt.mappings.sourcesOf(filter).map(({ id }) => [id, 0]), after: "", mappingsVersion: mqttOf(view).version };
   }
 
   /** The progress is committed first, so the next connection repeats no message with QoS 0 and misses no other. */

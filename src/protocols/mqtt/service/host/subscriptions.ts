@@ -5,6 +5,7 @@ import type { Qos } from "../../model/message.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import { isShared } from "../../model/names.js";
 import { type Grant, type SubscriptionRequest, toGrant } from "../../model/subscription.js";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import type { Cut, Subscribing } from "../../state/sessions/steps.js";
 import type { Answers, Connected } from "../coordinator-notes.js";
 import { textRefusal } from "../message-checks.js";
@@ -63,7 +64,7 @@ export class Subscriptions {
         this.#put(filter, toGrant(request));
       }
     }
-    const mappingsVersion = this.#session.host.routing.view.mqtt.version;
+    const mappingsVersion = mqttOf(this.#session.host.routing.view).version;
     let liveCut: Cut = [];
     await this.#goLive([...accepted.keys()], (cut) => {
       liveCut = cut;

@@ -10,6 +10,7 @@ import { awaitBrokers } from "../../../../server/routing/await-brokers.js";
 import { checkReady } from "../../../../server/routing/topics.js";
 import { type ChangedMappings, checkMappingFilters, DEFAULT_MQTT_TOPIC, type MappingTable } from "../../model/mapping.js";
 import type { MappingsChange } from "../../state/mappings/mqtt-info.js";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import { expected } from "../retrying.js";
 import { newSources } from "./new-sources.js";
@@ -17,11 +18,11 @@ import { newSources } from "./new-sources.js";
 export async function listMappings({ view, mqtt }: MqttRouting): Promise<MappingTable> {
   checkReady(view);
   if (view.featureLevel >= MQTT_LEVEL) await mqtt.mappings.catchUp();
-  const { version, mappings, defaultPartitions } = view.mqtt;
+  const { version, mappings, defaultPartitions } = mqttOf(view);
   return { version, mappings, defaultPartitions };
 }
 
-/** Resolves when the connected brokers use the new mappings. @throws QuireError INVALID_NAME, and the errors of `MqttAdmin.changeMqtt` */
+/** Resolves when the connected brokers use the new mappings. @throws QuireError INVALID_NAME, and the errors of `changeMqtt` */
 export async function setMappings(routing: MqttRouting, change: MappingsChange, context: CallContext): Promise<ChangedMappings> {
   const { view, mqtt } = routing;
   const topics = change.mappings.map(({ topic }) => topic);

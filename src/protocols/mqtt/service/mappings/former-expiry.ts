@@ -1,5 +1,7 @@
 import { pause } from "../../../../base/waiting.js";
 import { mappingLimits } from "../../model/mapping.js";
+import { changeMqtt } from "../../state/mappings/mqtt-admin.js";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import { expected } from "../retrying.js";
 
@@ -25,7 +27,7 @@ export class FormerExpiry {
 
   get #hasWork(): boolean {
     const { view } = this.#routing;
-    return view.mqtt.former.length > 0 && view.controller === view.self && !this.#stopping.signal.aborted;
+    return mqttOf(view).former.length > 0 && view.controller === view.self && !this.#stopping.signal.aborted;
   }
 
   #wake(): void {
@@ -46,11 +48,11 @@ export class FormerExpiry {
   }
 
   async #forget(): Promise<void> {
-    const { view, time, mqtt, operationsAdmin } = this.#routing;
+    const { view, time, mqtt } = this.#routing;
     const { earliestMs } = time.now();
-    const due = view.mqtt.former.findLast(({ replacedMs }) => replacedMs + mappingLimits.keptMs <= earliestMs);
+    const due = mqttOf(view).former.findLast(({ replacedMs }) => replacedMs + mappingLimits.keptMs <= earliestMs);
     if (due === undefined) return;
     await mqtt.retained.awaitMoves(mqtt.stopped);
-    await operationsAdmin.changeMqtt({ kind: "forget-mqtt-mappings", throughVersion: due.version });
+    await changeMqtt(this.#routing, { kind: "forget-mqtt-mappings", throughVersion: due.version });
   }
 }

@@ -5,6 +5,7 @@ import { awaitView } from "../../../../server/routing/await-view.js";
 import { checkReady, createTopic } from "../../../../server/routing/topics.js";
 import { checkMqttEnabled } from "../../model/check-mqtt-enabled.js";
 import { DEFAULT_MQTT_TOPIC, mappingLimits } from "../../model/mapping.js";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import type { Mappings, Source } from "../mappings-port.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import { MappingIndex } from "./mapping-index.js";
@@ -84,7 +85,7 @@ export class LocalMappings implements Mappings {
   }
 
   #isPrepared(): boolean {
-    return this.#isRecent() && this.#routing.view.mqtt.defaultPartitions > 0;
+    return this.#isRecent() && mqttOf(this.#routing.view).defaultPartitions > 0;
   }
 
   /** After a restart or minutes without the controller, the view may show mappings that no feed admits any more. */

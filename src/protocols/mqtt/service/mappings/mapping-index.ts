@@ -3,9 +3,10 @@ import type { ClusterView } from "../../../../core/cluster/view.js";
 import { DEFAULT_MQTT_TOPIC, type Mapping, mappingLimits } from "../../model/mapping.js";
 import { covers, overlap, withoutShare } from "../../model/names.js";
 import type { MqttInfo } from "../../state/mappings/mqtt-info.js";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import type { Source } from "../mappings-port.js";
 
-type View = Pick<ClusterView, "mqtt" | "topic">;
+type View = Pick<ClusterView, "section" | "topic">;
 type Table = readonly (Mapping & { readonly pattern: RegExp })[];
 
 /** One state of the mappings and their topics, prepared for lookups that allocate nothing. `Mappings` describes the methods. */
@@ -19,8 +20,8 @@ export class MappingIndex {
 
   /** @param before the sources of the previous index. Those that have not changed stay the same objects */
   constructor(view: View, before: readonly Source[] = []) {
-    this.#info = view.mqtt;
-    const { mappings, former, topics } = view.mqtt;
+    this.#info = mqttOf(view);
+    const { mappings, former, topics } = mqttOf(view);
     this.#present = compile(mappings);
     const replaced = former.map(({ mappings, replacedMs }) => ({ table: compile(mappings), untilMs: replacedMs + mappingLimits.overlapMs }));
     this.#tables = [{ table: this.#present, untilMs: Number.POSITIVE_INFINITY }, ...replaced.reverse()];
@@ -37,7 +38,7 @@ export class MappingIndex {
   }
 
   isCurrent(view: View): boolean {
-    return view.mqtt === this.#info && this.#info.topics.every(({ topic }) => view.topic(topic)?.partitions === this.#byTopic.get(topic)?.length);
+    return mqttOf(view) === this.#info && this.#info.topics.every(({ topic }) => view.topic(topic)?.partitions === this.#byTopic.get(topic)?.length);
   }
 
   topicOf(name: string): string {

@@ -1,3 +1,4 @@
+import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import type { Source } from "../mappings-port.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import type { RetainedCalls } from "./retained-calls.js";
@@ -20,7 +21,7 @@ export class Arrivals {
   }
 
   #outcomeOf(source: Source): true | Promise<boolean> {
-    const { version } = this.#view.mqtt;
+    const { version } = mqttOf(this.#view);
     const known = this.#known.get(source);
     if (known?.version === version) return known.outcome;
     const outcome = this.#calls.settle(source.id, undefined);

@@ -4,6 +4,7 @@ import { confirm } from "../../../../core/broker/partition/confirm-read.js";
 import { readableOffset } from "../../../../core/broker/readable-range.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import type { CountDropped } from "../../model/losses.js";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import { findRows, type NameRange } from "../../state/retained/find-rows.js";
 import { Indexer } from "../../state/retained/indexer.js";
 import { isLive, type Row } from "../../state/retained/name-table.js";
@@ -185,10 +186,10 @@ export class LedSource {
     const { routing, arrivals } = this.#parts;
     if (before === undefined) await this.#confirm();
     await this.indexer.reach(before);
-    const { version, former } = routing.view.mqtt;
+    const { version, former } = mqttOf(routing.view);
     const haveArrived = former.length === 0 || (await arrivals.from(this.#others(filter)));
     this.store.check();
-    return haveArrived && version === routing.view.mqtt.version;
+    return haveArrived && version === mqttOf(routing.view).version;
   }
 
   /** Only the home of a name shows its message. A stray may be older than what subscribers have got from there. */

@@ -4,6 +4,7 @@ import { metadataNotRead } from "../../../../base/refusals.js";
 import { findState } from "../../../../core/broker/partition/partition-state.js";
 import type { ViewChange } from "../../../../core/cluster/view.js";
 import { MQTT_UNUSED } from "../../state/mappings/mqtt-info.js";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import { RetainedState } from "../../state/retained/retained-state.js";
 import type { Source } from "../mappings-port.js";
 import { LedSource, type RetainedParts } from "./led-source.js";
@@ -16,15 +17,18 @@ export class LedSources {
   #examined: readonly Source[] | undefined;
 
   constructor(parts: RetainedParts) {
-    const { view, mqttBroker } = parts.routing;
+    const { view, dataPlane } = parts.routing;
     this.#parts = parts;
     this.#unwatch = view.watch((change) => this.#update(change));
-    mqttBroker.retained.beforeRemoval = ({ replicaSetId: id }, end) => {
-      if (!this.#isSource(id)) return undefined;
-      const { indexer, store } = this.of(id);
-      const late = (): QuireError => store.notReady(`the records before offset ${end} are still being examined`);
-      return store.local.deadlines.within(store.local.confirmMsMax, late, (resolve, reject) => void indexer.reach(end).then(resolve, reject));
-    };
+    dataPlane.parts.add({ beforeRemoval: ({ replicaSetId }, end) => this.#copyValues(replicaSetId, end) });
+  }
+
+  /** Copies the retained messages among the records before `end`. Returns undefined if there is nothing to wait for. */
+  #copyValues(id: ReplicaSetId, end: number): Promise<void> | undefined {
+    if (!this.#isSource(id)) return undefined;
+    const { indexer, store } = this.of(id);
+    const late = (): QuireError => store.notReady(`the records before offset ${end} are still being examined`);
+    return store.local.deadlines.within(store.local.confirmMsMax, late, (resolve, reject) => void indexer.reach(end).then(resolve, reject));
   }
 
   all(): LedSource[] {
@@ -54,13 +58,13 @@ export class LedSources {
   #isSource(id: ReplicaSetId): boolean {
     const { view } = this.#parts.routing;
     const name = view.partitionOf(id)?.topic.name;
-    return view.mqtt.topics.some(({ topic }) => topic === name);
+    return mqttOf(view).topics.some(({ topic }) => topic === name);
   }
 
   /** An object stays for its whole term, because a second one would not take turns with its writes. */
   #update({ all, leaders }: ViewChange): void {
     const { view, mqttBroker } = this.#parts.routing;
-    if (view.mqtt === MQTT_UNUSED || !view.ready) return;
+    if (mqttOf(view) === MQTT_UNUSED || !view.ready) return;
     for (const [id, led] of this.#led) {
       led.wake();
       if (led.store.isLed && view.partitionOf(id) !== undefined) continue;

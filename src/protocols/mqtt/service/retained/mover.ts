@@ -1,4 +1,5 @@
 import { groupBy } from "../../../../base/algorithms/group-by.js";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import { nameOf, type Row } from "../../state/retained/name-table.js";
 import { retainedLimits } from "../../state/retained/retained-limits.js";
 import type { RetainedStore } from "../../state/retained/retained-store.js";
@@ -45,7 +46,7 @@ export class Mover {
   }
 
   get #version(): number {
-    return this.#parts.routing.view.mqtt.version;
+    return mqttOf(this.#parts.routing.view).version;
   }
 
   isHome(key: string): boolean {

@@ -9,6 +9,7 @@ import type { CountDropped } from "../../model/losses.js";
 import type { StoredMessage } from "../../model/message.js";
 import { recordOfMessage } from "../../model/message-record.js";
 import { filterProblem, isShared, nameProblem, sizeProblem } from "../../model/names.js";
+import { mqttOf } from "../../state/mappings/mqtt-mappings.js";
 import { keyOf } from "../../state/retained/name-table.js";
 import { type Copy, copyOfMessage, messageOfValue } from "../../state/retained/retained-entry.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
@@ -167,7 +168,7 @@ export class Retained implements RetainedMessages {
   }
 
   get #version(): number {
-    return this.#routing.view.mqtt.version;
+    return mqttOf(this.#routing.view).version;
   }
 
   async #page({ id }: Source, request: PageRequest): Promise<RetainedPage> {

@@ -1,22 +1,18 @@
-import { METADATA_REPLICA_SET } from "../../../../base/ids.js";
-import { commitAnnouncer } from "../../../../core/cluster/controller/commit-announcer.js";
-import type { ControllerOptions } from "../../../../core/cluster/controller/controller.js";
-import type { MetadataLeader } from "../../../../core/cluster/controller/metadata-leader.js";
+import type { SectionsAdmin } from "../../../../core/cluster/section-info.js";
+import type { ClusterView } from "../../../../core/cluster/view.js";
 import { checkMqttEnabled } from "../../model/check-mqtt-enabled.js";
-import type { MqttAdmin } from "./mqtt-info.js";
+import type { MappingTable } from "../../model/mapping.js";
+import type { MqttCommand } from "./mqtt-info.js";
+import { MqttMappings } from "./mqtt-mappings.js";
 
-export function mqttAdmin(leader: MetadataLeader, { view, host, clock }: Pick<ControllerOptions, "view" | "host" | "clock">): MqttAdmin {
-  const announceCommit = commitAnnouncer(leader, clock);
-  return {
-    async changeMqtt(command) {
-      const table = await leader.confirmRefusals(() => {
-        checkMqttEnabled(view.featureLevel);
-        return leader.propose(command);
-      });
-      announceCommit();
-      return table;
-    },
-    newestMetadataIndex: async () => await leader.check().readIndex(),
-    appliedMetadataIndex: () => host.get(METADATA_REPLICA_SET)?.appliedIndex ?? 0,
-  };
+interface Controller {
+  readonly view: ClusterView;
+  readonly operationsAdmin: SectionsAdmin;
 }
+
+/** Must be called on the controller. @throws QuireError CONFLICT, PRECONDITION_FAILED, TOPIC_NOT_FOUND, INVALID_FIELD, QUOTA_EXCEEDED, FEATURE_LEVEL_UNSUPPORTED */
+export const changeMqtt = ({ view, operationsAdmin }: Controller, command: MqttCommand): Promise<MappingTable> =>
+  operationsAdmin.changeSection(MqttMappings, () => {
+    checkMqttEnabled(view.featureLevel);
+    return command;
+  });

@@ -55,12 +55,3 @@ export interface ForgetMappings {
 }
 
 export type MqttCommand = StartMqtt | SetMappings | ForgetMappings;
-
-export interface MqttAdmin {
-  /** Must be called on the controller. @throws QuireError CONFLICT, PRECONDITION_FAILED, TOPIC_NOT_FOUND, INVALID_FIELD, QUOTA_EXCEEDED, FEATURE_LEVEL_UNSUPPORTED */
-  changeMqtt(command: MqttCommand): Promise<MappingTable>;
-  /** Must be called on the controller. Returns a log index that covers all metadata that was committed before the call. */
-  newestMetadataIndex(): Promise<number>;
-  /** Returns the log index through which this broker has applied the metadata. */
-  appliedMetadataIndex(): number;
-}

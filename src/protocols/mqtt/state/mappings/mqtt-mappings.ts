@@ -1,13 +1,17 @@
 import { QuireError } from "../../../../base/errors.js";
 import { topicNotFound } from "../../../../base/refusals.js";
-import { type Applied, type ApplyContext, type MetadataSection, NO_CHANGE } from "../../../../core/cluster/metadata/metadata-section.js";
+import { type Applied, type ApplyContext, NO_CHANGE } from "../../../../core/cluster/metadata/metadata-section.js";
 import type { MetadataSections } from "../../../../core/cluster/metadata/metadata-sections.js";
-import type { TopicInfo } from "../../../../core/cluster/view.js";
+import type { ProtocolSection } from "../../../../core/cluster/metadata/protocol-sections.js";
+import type { ClusterView, TopicInfo } from "../../../../core/cluster/view.js";
 import { DEFAULT_MQTT_TOPIC, invalidMappings, type Mapping, type MappingTable, mappingLimits } from "../../model/mapping.js";
 import { type ForgetMappings, MQTT_UNUSED, type MqttInfo, type SetMappings, type SourceTopic, type StartMqtt } from "./mqtt-info.js";
 
+export const mqttOf = (view: Pick<ClusterView, "section">): MqttInfo => view.section(MqttMappings).info;
+
 /** The mappings of MQTT topics. The topic of each present mapping exists, and is a source. */
-export class MqttMappings implements MetadataSection {
+export class MqttMappings implements ProtocolSection {
+  static readonly field = "mqtt";
   #info = MQTT_UNUSED;
 
   readonly commands = {
@@ -20,8 +24,8 @@ export class MqttMappings implements MetadataSection {
     return this.#info;
   }
 
-  mappingTo(topic: string): Mapping | undefined {
-    return this.#info.mappings.find((mapping) => mapping.topic === topic);
+  get version(): number {
+    return this.#info.version;
   }
 
   topicCreated({ name, topicId, partitions }: TopicInfo): void {
@@ -29,15 +33,18 @@ export class MqttMappings implements MetadataSection {
     this.#info = { ...this.#info, defaultPartitions: partitions, topics: [...this.#info.topics, { topic: name, topicId, firstOffsets: [] }] };
   }
 
-  /** Called before a topic is deleted. @throws QuireError PRECONDITION_FAILED if it is mapped. Its names would otherwise move to a topic with other readers */
-  releaseTopic(name: string): void {
-    const filter = this.mappingTo(name)?.filter;
-    if (filter !== undefined) {
-      const message = `topic ${name} holds the MQTT messages of ${JSON.stringify(filter)}; remove that mapping first, with: quire mqtt unmap FILTER`;
-      throw new QuireError("PRECONDITION_FAILED", message, { details: { name } });
-    }
+  /** A mapped topic must stay. Its names would otherwise move to a topic with other readers. */
+  deletionRefusal(name: string): QuireError | undefined {
+    const filter = this.#info.mappings.find(({ topic }) => topic === name)?.filter;
+    if (filter === undefined) return undefined;
+    const message = `topic ${name} holds the MQTT messages of ${JSON.stringify(filter)}; remove that mapping first, with: quire mqtt unmap FILTER`;
+    return new QuireError("PRECONDITION_FAILED", message, { details: { name } });
+  }
+
+  topicDeleted(name: string): object {
     const topics = this.#info.topics.filter(({ topic }) => topic !== name);
     if (topics.length < this.#info.topics.length) this.#info = { ...this.#info, topics, ...(name === DEFAULT_MQTT_TOPIC && { defaultPartitions: 0 }) };
+    return {};
   }
 
   save(): { readonly mqtt?: MqttInfo } {
@@ -89,14 +96,14 @@ function changed(before: MqttInfo, command: SetMappings, { sections, acceptedTim
   return { version: version + 1, mappings, defaultPartitions, former, topics };
 }
 
-function mappableTopic(name: string, partitions: number, { topics, amqp }: MetadataSections): TopicInfo {
+function mappableTopic(name: string, partitions: number, { topics, protocols }: MetadataSections): TopicInfo {
   const topic = topics.all.get(name);
   if (topic === undefined) throw topicNotFound(name);
   if (partitions < 0 || partitions > topic.partitions)
     throw invalidMappings(
       `a mapping cannot use ${partitions} partitions of topic ${name}, which has ${topic.partitions}; use 1 to ${topic.partitions}, or add partitions first`,
     );
-  if (amqp.queuesOfTopic(name).some(({ ownsTopic, group }) => ownsTopic && group !== undefined)) {
+  if (protocols.queuesOfTopic(name).some(({ ownsTopic, group }) => ownsTopic && group !== undefined)) {
     throw invalidMappings(`topic ${name} belongs to an AMQP queue, which deletes consumed messages; map to a stream or to an ordinary topic`);
   }
   return topic;

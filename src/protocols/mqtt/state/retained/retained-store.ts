@@ -5,20 +5,20 @@ import { QuireError } from "../../../../base/errors.js";
 import { logIndex } from "../../../../base/ids.js";
 import { ByteWriter } from "../../../../core/broker/formats/bytes.js";
 import { corruptEntry } from "../../../../core/broker/formats/corrupt-entry.js";
+import type { LeaderServices } from "../../../../core/broker/leader-services.js";
 import { PartitionState } from "../../../../core/broker/partition/partition-state.js";
 import { historyOf } from "../../../../core/broker/tiers/state/history-of.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import { EntryKind, type Replica } from "../../../../core/replica/replica-ports.js";
 import type { CountDropped } from "../../model/losses.js";
 import { findRows } from "./find-rows.js";
-import type { LocalRetained } from "./local-retained.js";
 import type { Row } from "./name-table.js";
 import { type Change, type Copy, DELETED, type Progress, withValue, writeChange, writeProgress } from "./retained-entry.js";
 import { retainedLimits } from "./retained-limits.js";
 import { RetainedState } from "./retained-state.js";
 
 export interface RetainedStoreOptions {
-  readonly local: LocalRetained;
+  readonly local: LeaderServices;
   readonly at: TopicPartition;
   readonly replica: Replica;
   readonly dropped: CountDropped;
@@ -30,7 +30,7 @@ export interface RetainedStoreOptions {
 
 /** Reads and changes the retained messages of a partition during one term of its leader. Its methods throw a `QuireError` after the term. */
 export class RetainedStore {
-  readonly local: LocalRetained;
+  readonly local: LeaderServices;
   readonly at: TopicPartition;
   readonly replica: Replica;
   readonly state: RetainedState;

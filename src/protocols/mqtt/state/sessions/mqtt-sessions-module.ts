@@ -3,4 +3,9 @@ import type { PartitionModule } from "../../../../core/broker/partition/partitio
 import { CoordinatorState } from "./coordinator-state.js";
 
 /** `routing/mqtt/coordinator` manages the partitions that this broker leads. */
-export const mqttSessionsModule: PartitionModule = { entryKinds: [EntryKind.mqttSteps], section: { tag: 16, version: 1 }, stateClass: CoordinatorState };
+export const mqttSessionsModule: PartitionModule = {
+  name: "mqtt-sessions",
+  entryKinds: [EntryKind.mqttSteps],
+  section: { tag: 16, version: 1 },
+  stateClass: CoordinatorState,
+};

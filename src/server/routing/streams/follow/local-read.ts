@@ -8,7 +8,7 @@ import { bodyBytesOf, type PartitionRead, type PartitionReadEvents, type Partiti
 
 export interface LocalReadParts {
   readonly view: ClusterView;
-  readonly dataPlane: Pick<DataPlane, "listOffset" | "reader">;
+  readonly dataPlane: Pick<DataPlane, "listOffset" | "parts" | "reader">;
   readonly clock: Clock;
 }
 
@@ -74,7 +74,7 @@ export class LocalRead implements PartitionRead {
       if (result === undefined || this.#isClosed) continue;
       mayHaveMore = true;
       const { frames, nextOffset, readableOffset } = result;
-      const batches = batchesForBroker(this.#parts.view, topic, frames);
+      const batches = batchesForBroker(this.#parts.dataPlane, topic, frames);
       this.#creditBytes -= bodyBytesOf(batches);
       this.#events.batches({ batches, nextOffset, readableOffset });
       // Batches in memory need no IO, so a backlog would otherwise occupy the event loop.

@@ -4,13 +4,13 @@ import type { Frame } from "../../../../../src/base/records/frame.js";
 import { plainHeader } from "../../../../../src/base/records/record-batch.js";
 import { encodeJobIndex, type IndexedJob } from "../../../../../src/core/broker/formats/job-index.js";
 import { encodeTrimEntry } from "../../../../../src/core/broker/formats/trim-entry.js";
-import { installedModules } from "../../../../../src/core/broker/installed-modules.js";
 import { PartitionState } from "../../../../../src/core/broker/partition/partition-state.js";
 import { encodeCarried } from "../../../../../src/core/broker/queues/state/carried-entry.js";
 import type { GroupState } from "../../../../../src/core/broker/queues/state/group-state.js";
 import type { StepResult } from "../../../../../src/core/broker/queues/state/group-steps.js";
 import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
 import { encodeSteps, type QueueStep } from "../../../../../src/core/broker/queues/state/queue-steps.js";
+import { installedModules } from "../../../../../src/installed/state.js";
 
 export const PLAIN: IndexedJob = { position: 0, priority: 0, dueMs: 0, expiresMs: 0, key: 0, tenant: 0, jobId: "", uniqueUntilMs: 0, isDuplicate: false };
 

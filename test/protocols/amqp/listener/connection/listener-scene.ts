@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import type { QuireError } from "../../../../../src/base/errors.js";
 import { KIB } from "../../../../../src/base/limits.js";
+import { NO_CHANGE } from "../../../../../src/core/cluster/metadata/metadata-section.js";
 import { AmqpListener } from "../../../../../src/protocols/amqp/listener/amqp-listener.js";
 import type { ChannelParts, ChannelPort, Handled } from "../../../../../src/protocols/amqp/listener/channel/channel-port.js";
 import type { Method } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
 import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
-import type { AmqpChange } from "../../../../../src/protocols/amqp/state/amqp-info.js";
+import type { AmqpChange, AmqpMetadataChange } from "../../../../../src/protocols/amqp/state/amqp-info.js";
 import type { ClientGuards } from "../../../../../src/server/listener/client-guards.js";
 import { ClientSession } from "../../../../../src/server/listener/client-session.js";
 import type { ListenerLimits } from "../../../../../src/server/listener/listener-limits.js";
@@ -60,11 +61,12 @@ export class ListenerScene {
     const { clock, metrics } = fixture;
     const logger = recordingLogger(this.warnings);
     const hasVhost = (vhost: string): boolean => this.vhosts.has(vhost);
-    const watch = (changed: typeof this.changed) => {
-      this.changed = changed;
+    const watchMetadata = (changed: (change: AmqpMetadataChange) => void) => {
+      this.changed = (amqp) => changed({ ...NO_CHANGE, amqp });
       return () => {};
     };
-    const view = { ready: true, featureLevel: 9, clusterId: "cluster", amqp: { hasVhost, watch } };
+    const section = () => ({ vhosts: new Map([...this.vhosts].map((vhost) => [vhost, {}])) });
+    const view = { ready: true, featureLevel: 9, clusterId: "cluster", section, watchMetadata };
     const listenSockets: ListenSockets = (options) =>
       this.net.server.ports.listenSockets({
         ...options,

@@ -11,7 +11,7 @@ test("while new statistics take long, queues are listed after a second with thei
   const routing = {
     clock,
     amqp: { topology: { vhosts: () => ["/"], queues: () => [queue] } },
-    view: { amqp: { queue: () => ({ group: 7 }) } },
+    view: { section: () => ({ vhosts: { get: () => ({ queues: { get: () => ({ group: 7 }) } }) } }) },
     queues: { view: { group: () => ({ name: "amqp" }) } },
   } as unknown as Routing;
   const group = { info: { id: 7 }, unreportedPartitions: 0, waiting: 3, delayed: 0, running: 0, retrying: 0, workers: 0, donePerSecond: 0, failedPerSecond: 0 };

@@ -1,21 +1,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NEWEST_FEATURE_LEVEL } from "../../../../../src/base/feature-level.js";
+import { LocalView } from "../../../../../src/core/cluster/local-view.js";
 import { MetadataMachine } from "../../../../../src/core/cluster/metadata/metadata-machine.js";
+import { MetadataState } from "../../../../../src/core/cluster/metadata/metadata-state.js";
+import type { CommandOf } from "../../../../../src/core/cluster/metadata/section-key.js";
 import { pack } from "../../../../../src/protocols/amqp/model/packed.js";
 import type { TemporaryQueues } from "../../../../../src/protocols/amqp/service/temporary/temporary-port.js";
 import { KnownTopology } from "../../../../../src/protocols/amqp/service/topology/known-topology.js";
-import { LocalAmqp } from "../../../../../src/protocols/amqp/state/local-amqp.js";
+import { AmqpObjects } from "../../../../../src/protocols/amqp/state/amqp-objects.js";
 import type { Routing } from "../../../../../src/server/routing/routing.js";
 import { founding, node, spec } from "../../../../core/cluster/examples.js";
 import { at, messageTo, policySpec, queueSpec, toQueue } from "../../../../support/amqp/specs.js";
+import { FakeClock } from "../../../../support/fake-clock.js";
 
 test("a snapshot of the metadata replaces the bindings, the queues and the policies by which a broker routes", () => {
   const record = { ...founding(1, 2, 3), featureLevel: NEWEST_FEATURE_LEVEL };
-  const [controller, lagging] = [new MetadataMachine(record), new MetadataMachine(record)];
+  const state = new MetadataState<CommandOf<AmqpObjects>>(record, [AmqpObjects]);
+  const lagging = new MetadataMachine(record, [AmqpObjects]);
+  const view = new LocalView({ self: node(1), incarnation: "disk-1", machine: lagging, clock: new FakeClock() });
   const temporary = { watchBindings() {}, find() {} } as unknown as TemporaryQueues;
-  const topology = new KnownTopology({ view: { amqp: new LocalAmqp(lagging) } } as unknown as Routing, temporary);
-  const { state } = controller;
+  const topology = new KnownTopology({ view } as unknown as Routing, temporary);
   const declare = (name: string, exchange: string): void => {
     const topic = { topicId: "0123456789", createdMs: 0, spec: spec(""), placements: [[1, 2, 3].map(node)], mayNameTopic: true };
     state.apply({ kind: "declare-amqp-queue", queue: pack(queueSpec(name)), topic });
@@ -24,14 +29,14 @@ test("a snapshot of the metadata replaces the bindings, the queues and the polic
   const routed = (exchange: string): string[] =>
     topology.route(topology.exchange(at(exchange)) ?? assert.fail(), messageTo(exchange)).queues.map((queue) => queue.spec.name);
   for (const name of ["kept", "replaced"]) declare(name, "amq.fanout");
-  lagging.restore(controller.snapshot());
+  lagging.restore(state.snapshot());
   assert.deepEqual([routed("amq.fanout"), routed("amq.topic")], [["kept", "replaced"], []]);
   const before = { kept: topology.queue(at("kept")), replaced: topology.queue(at("replaced")) };
 
   state.apply({ kind: "delete-topic", name: "replaced" });
   declare("replaced", "amq.direct");
   state.apply({ kind: "set-policy", policy: policySpec("p", "amq.topic", { "alternate-exchange": "amq.direct" }) });
-  lagging.restore(controller.snapshot());
+  lagging.restore(state.snapshot());
 
   assert.deepEqual(["amq.fanout", "amq.direct", "amq.topic"].map(routed), [["kept"], ["replaced"], ["replaced"]]);
   assert.equal(topology.queue(at("kept")), before.kept);

@@ -14,17 +14,18 @@ test("a broker that stays 1.5 s behind a stream of changes answers a declaration
     watchers.add(changed);
     return () => watchers.delete(changed);
   };
-  const view = { ready: true, self: 2, controller: 1, featureLevel: AMQP_LEVEL, amqp: { version: 0 }, watch };
-  const calls = { version: async () => view.amqp.version + 15 };
+  const amqp = { version: 0 };
+  const view = { ready: true, self: 2, controller: 1, featureLevel: AMQP_LEVEL, section: () => amqp, watch };
+  const calls = { version: async () => amqp.version + 15 };
   const lease = new MetadataLease({ clock, view, amqp: { calls } } as unknown as Routing);
   let versionSeen: number | undefined;
   void lease.catchUp(ownCall(() => 30_000))?.then(() => {
-    versionSeen = view.amqp.version;
+    versionSeen = amqp.version;
   });
   for (let change = 0; change < 40; change++) {
     await settle();
     clock.advance(100);
-    view.amqp.version += 1;
+    amqp.version += 1;
     for (const changed of [...watchers]) changed();
   }
   assert.equal(versionSeen, 15);
@@ -32,7 +33,7 @@ test("a broker that stays 1.5 s behind a stream of changes answers a declaration
 
 test("a controller that takes 1.5 s for every answer delays a declaration, and does not fail it", async () => {
   const clock = new FakeClock();
-  const view = { ready: true, self: 2, controller: 1, featureLevel: AMQP_LEVEL, amqp: { version: 3 }, watch: () => () => {} };
+  const view = { ready: true, self: 2, controller: 1, featureLevel: AMQP_LEVEL, section: () => ({ version: 3 }), watch: () => () => {} };
   const version = (_request: unknown, { remainingMs }: CallContext) =>
     new Promise((resolve, reject) => {
       if (remainingMs() < 1_500) clock.after(remainingMs(), () => reject(new QuireError("DEADLINE", "no answer")));

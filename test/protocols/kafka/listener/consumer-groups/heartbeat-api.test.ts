@@ -7,10 +7,10 @@ import { TopicPatterns } from "../../../../../src/protocols/kafka/listener/consu
 import type { KafkaCall } from "../../../../../src/protocols/kafka/listener/server/api.js";
 import { ErrorCode } from "../../../../../src/protocols/kafka/protocol/error-codes.js";
 import { ConsumerMembership } from "../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.js";
-import { defaultKafkaGroupSettings } from "../../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
 import type { MembershipHost } from "../../../../../src/protocols/kafka/state/groups/membership.js";
 import type { Routing } from "../../../../../src/server/routing/routing.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
+import { defaultKafkaGroupSettings } from "../../state/groups/attach-groups.js";
 import { TestGroup } from "../../state/groups/consumer/test-group.js";
 
 /** A call of a user who may do everything with these topics and groups. */
@@ -25,7 +25,7 @@ test("members and descriptions reveal only the groups and topics that their user
   const view = { topic: (name: string) => topics.get(name), topics: () => [...topics.values()] };
   const host = { view, clock: new FakeClock(), logger: silentLogger, settings: defaultKafkaGroupSettings, save: async () => undefined, checkRoom() {} };
   const membership = new ConsumerMembership(host as unknown as MembershipHost, undefined);
-  const routing = { view, dataPlane: { kafkaGroups: { of: () => ({ open: () => membership, membership: () => membership }) } } } as unknown as Routing;
+  const routing = { view, dataPlane: { parts: { get: () => ({ of: () => ({ open: () => membership, membership: () => membership }) }) } } } as unknown as Routing;
   const fields = { groupId: "g", memberEpoch: 0, rebalanceTimeoutMs: 1, instanceId: null, rackId: null, serverAssignor: null, topicPartitions: [] };
   const join = (call: KafkaCall, subscribedTopicNames: string[], subscribedTopicRegex: string | null = null) =>
     answerHeartbeat(routing, new TopicPatterns(), { ...fields, memberId: call.caller.principal ?? "", subscribedTopicNames, subscribedTopicRegex }, call);

@@ -20,6 +20,7 @@ import {
 } from "../../../../../src/protocols/kafka/protocol/headers.js";
 import { KafkaReader } from "../../../../../src/protocols/kafka/protocol/reader.js";
 import { ConsumerMembership } from "../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.js";
+import { kafkaGroupsOf } from "../../../../../src/protocols/kafka/state/groups/local-kafka-groups.js";
 import { DeleteGroupsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/delete-groups.js";
 import { DescribeGroupsClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/describe-groups.js";
 import { FindCoordinatorClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/find-coordinator.js";
@@ -33,6 +34,7 @@ import { OffsetFetchClient } from "../../../../../src/protocols/kafka/tools/wire
 import { SyncGroupClient } from "../../../../../src/protocols/kafka/tools/wire-client/generated/sync-group.js";
 import { fixture } from "../../../../core/broker/fixture.js";
 import { FakeReplica } from "../../../../support/fake-replica.js";
+import { attachGroups } from "../../state/groups/attach-groups.js";
 import { encodeSubscription } from "../consumer-protocol.js";
 
 const GROUP = "Billing / été";
@@ -50,9 +52,8 @@ const rule = (operation: AccessRule["operation"], resource: AccessRule["resource
 
 /** The handlers of a broker that coordinates all groups, and knows the topics `orders` and `payments`. Requests and responses pass the codecs. */
 function broker() {
-  const { clock, view, replicas, dataPlane } = fixture({
-    kafkaGroupSettings: { initialRebalanceDelayMs: 0, offsetsRetentionMs: 60_000, sessionTimeoutMs: 45_000 },
-  });
+  const { clock, view, replicas, dataPlane } = fixture();
+  attachGroups(dataPlane, { initialRebalanceDelayMs: 0, offsetsRetentionMs: 60_000, sessionTimeoutMs: 45_000 });
   view.addTopic("payments");
   for (const { partition, replicaSetId } of view.addTopic(KAFKA_GROUPS_TOPIC, KAFKA_GROUPS_PARTITIONS).assignments) {
     replicas.set(replicaSetId, new FakeReplica(replicaSetId));
@@ -134,7 +135,7 @@ test("a member joins, is described and leaves in every version", async () => {
 
 test("an administrator removes members from a group of the consumer protocol", async () => {
   const { send, dataPlane } = broker();
-  const coordinator = dataPlane.kafkaGroups.of(GROUP);
+  const coordinator = kafkaGroupsOf(dataPlane).of(GROUP);
   const group = coordinator.open(GROUP, "consumer", ConsumerMembership) as ConsumerMembership;
   const beat = (memberId: string, epoch: number, instanceId = "") =>
     group.heartbeat({ memberId, epoch, owned: {}, profile: { instanceId, topics: ["orders"] }, match: () => assert.fail() });
@@ -182,7 +183,7 @@ async function brokerWithHolder(topics: string[]) {
   await scene.commit(["orders"]);
   const partitions = topics.flatMap((name) => scene.view.topic(name)?.assignments ?? []);
   const held = partitions.map(({ replicaSetId }) => ({ replicaSetId, offset: 9, leaderEpoch: -1, metadata: "" }));
-  const coordinator = scene.dataPlane.kafkaGroups.of(GROUP);
+  const coordinator = kafkaGroupsOf(scene.dataPlane).of(GROUP);
   await coordinator.holdOffsets({ producerId: 1, epoch: 0 }, GROUP, held);
   return { ...scene, coordinator };
 }

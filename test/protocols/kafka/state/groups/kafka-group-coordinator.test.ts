@@ -7,10 +7,12 @@ import { KAFKA_GROUPS_PARTITIONS, KAFKA_GROUPS_TOPIC } from "../../../../../src/
 import { OpenTransactions } from "../../../../../src/core/broker/transactions/participant/open-transactions.js";
 import { ClassicMembership } from "../../../../../src/protocols/kafka/state/groups/classic/classic-membership.js";
 import { kafkaCoordinatorOf } from "../../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
+import { kafkaGroupsOf } from "../../../../../src/protocols/kafka/state/groups/local-kafka-groups.js";
 import { fixture } from "../../../../core/broker/fixture.js";
 import { settle } from "../../../../support/fake-clock.js";
 import { FakeReplica } from "../../../../support/fake-replica.js";
 import { encodeAssignment, encodeSubscription } from "../../listener/consumer-protocol.js";
+import { attachGroups } from "./attach-groups.js";
 import { joinRequest } from "./group-driver.js";
 
 const RETENTION_MS = 40_000;
@@ -21,13 +23,14 @@ const subscription = [{ name: "range", metadata: encodeSubscription({ topics: ["
 function coordinating() {
   const deleted = new Set<ReplicaSetId>();
   const kafkaGroupSettings = { initialRebalanceDelayMs: 0, offsetsRetentionMs: RETENTION_MS, sessionTimeoutMs: 45_000 };
-  const { clock, view, replicas, dataPlane } = fixture({ kafkaGroupSettings, isDeleted: (id) => deleted.has(id) });
+  const { clock, view, replicas, dataPlane } = fixture({ isDeleted: (id) => deleted.has(id) });
+  attachGroups(dataPlane, kafkaGroupSettings);
   const idOf = (topic: string, partition = 0): ReplicaSetId => view.partition({ topic, partition })?.replicaSetId ?? assert.fail(topic);
   view.addTopic("payments");
   view.addTopic(KAFKA_GROUPS_TOPIC, KAFKA_GROUPS_PARTITIONS);
   const replica = new FakeReplica(idOf(KAFKA_GROUPS_TOPIC, kafkaCoordinatorOf("g").partition));
   replicas.set(replica.replicaSetId, replica);
-  const coordinator = () => dataPlane.kafkaGroups.of("g");
+  const coordinator = () => kafkaGroupsOf(dataPlane).of("g");
   const offsetOf = (topic: string, offset: number) => ({ replicaSetId: idOf(topic), offset, leaderEpoch: -1, metadata: "" });
   const members = () => coordinator().open("g", "classic", ClassicMembership) as ClassicMembership;
   return {

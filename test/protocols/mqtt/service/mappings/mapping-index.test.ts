@@ -1,15 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { ProtocolSections } from "../../../../../src/core/cluster/metadata/protocol-sections.js";
 import type { TopicInfo } from "../../../../../src/core/cluster/view.js";
 import { covers } from "../../../../../src/protocols/mqtt/model/names.js";
 import { MappingIndex } from "../../../../../src/protocols/mqtt/service/mappings/mapping-index.js";
+import { MqttMappings } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.js";
 
 const TOPICS = ["t0", "t1", "t2", "mqtt"];
 
 /** The filter at position N is mapped to `tN`. */
-const indexOf = (filters: readonly string[]): MappingIndex =>
-  new MappingIndex({
+const indexOf = (filters: readonly string[]): MappingIndex => {
+  const sections = new ProtocolSections([MqttMappings]);
+  sections.restore({
     mqtt: {
       version: 1,
       mappings: filters.map((filter, at) => ({ filter, topic: `t${at}`, partitions: 1 })),
@@ -17,8 +20,12 @@ const indexOf = (filters: readonly string[]): MappingIndex =>
       former: [],
       topics: TOPICS.map((topic) => ({ topic, topicId: topic, firstOffsets: [] })),
     },
+  });
+  return new MappingIndex({
+    section: (key) => sections.get(key),
     topic: (name) => ({ assignments: [{ partition: 0, replicaSetId: TOPICS.indexOf(name) }] }) as unknown as TopicInfo,
   });
+};
 
 const level = fc.constantFrom("a", "ab", "", "$a", ".", "a*", "(\\[", "a\n", "a|b");
 const names = fc.array(level, { minLength: 1, maxLength: 3 }).map((levels) => levels.join("/"));

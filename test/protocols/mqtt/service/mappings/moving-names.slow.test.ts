@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { mappingLimits } from "../../../../../src/protocols/mqtt/model/mapping.js";
+import { mqttOf } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.js";
 import { MINUTE_MS, numbers, SECOND_MS } from "../../../../simulation/scenarios/scenario.js";
 import { MqttScenario, persistent } from "../../../../support/mqtt/mqtt-scenario.js";
 import type { RawClient } from "../../../../support/mqtt/raw-client.js";
@@ -106,7 +107,11 @@ test("a former topic stays a source until its retained messages have moved, and 
     await device.publish("s/1", "kept", { retain: true });
     await device.disconnect();
     const holder = mqtt.broker(mqtt.broker(1).routing?.view.partition({ topic: "alone", partition: 0 })?.replicas[0]?.nodeId ?? 0);
-    const topics = () => scenario.controller?.routing?.view.mqtt.topics.map(({ topic }) => topic).join();
+    const topics = () =>
+      scenario.controller?.routing &&
+      mqttOf(scenario.controller.routing.view)
+        .topics.map(({ topic }) => topic)
+        .join();
 
     holder.process?.die();
     assert.equal((await quire.mqtt().unmap("s/#")).isMovingRetained, true);

@@ -7,6 +7,7 @@ import type { StoredMessage } from "../../../../../src/protocols/mqtt/model/mess
 import { newSources } from "../../../../../src/protocols/mqtt/service/mappings/new-sources.js";
 import type { Source } from "../../../../../src/protocols/mqtt/service/mappings-port.js";
 import type { Retained } from "../../../../../src/protocols/mqtt/service/retained/retained.js";
+import { mqttOf } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.js";
 import { RetainedState } from "../../../../../src/protocols/mqtt/state/retained/retained-state.js";
 import { listOffsets } from "../../../../../src/server/routing/list-offsets.js";
 import type { Routing } from "../../../../../src/server/routing/routing.js";
@@ -98,7 +99,7 @@ export class RetainedCluster {
     await routing.mqtt.mappings.catchUp();
     const mappings = Object.entries(topics).map(([filter, topic]) => ({ filter, topic, partitions: 0 }));
     const change = {
-      expectedVersion: routing.view.mqtt.version,
+      expectedVersion: mqttOf(routing.view).version,
       mappings,
       defaultPartitions: 0,
       added: await newSources(routing, Object.values(topics), call),

@@ -25,7 +25,7 @@ const batchOf = (body: Buffer, change = {}) => ({
 /** Lets a new indexer catch up, and returns the names in the stored values. */
 async function indexedNames({ dataPlane, leader }: CompactedCluster, options: Partial<IndexerOptions> = {}) {
   const dropped = (): void => assert.fail("nothing is dropped");
-  const store = new RetainedStore({ local: dataPlane.retained, at: AT, replica: leader, dropped() {}, onStoring() {}, homeVersion: () => 0 });
+  const store = new RetainedStore({ local: dataPlane.services, at: AT, replica: leader, dropped() {}, onStoring() {}, homeVersion: () => 0 });
   await new Indexer(store, { firstOffset: () => 0, admits: () => true, catchUp: async () => {}, dropped, ...options }).reach();
   return (await store.read([...store.state.table.from("")])).map(({ value }) => messageOfValue(recordCodec, value, 0)?.name);
 }

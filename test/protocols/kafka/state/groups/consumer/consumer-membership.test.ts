@@ -9,10 +9,10 @@ import { systemRandom } from "../../../../../../src/base/system-ports.js";
 import type { ClusterView } from "../../../../../../src/core/cluster/view.js";
 import { AWAY, LEAVE, NO_HOLDING } from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-group.js";
 import { ConsumerMembership } from "../../../../../../src/protocols/kafka/state/groups/consumer/consumer-membership.js";
-import { defaultKafkaGroupSettings } from "../../../../../../src/protocols/kafka/state/groups/kafka-groups-port.js";
 import type { MembershipHost } from "../../../../../../src/protocols/kafka/state/groups/membership.js";
 import { StoredGroups } from "../../../../../../src/protocols/kafka/state/groups/stored-groups.js";
 import { FakeClock } from "../../../../../support/fake-clock.js";
+import { defaultKafkaGroupSettings } from "../attach-groups.js";
 import { type Beat, TestGroup } from "./test-group.js";
 
 function setUp() {

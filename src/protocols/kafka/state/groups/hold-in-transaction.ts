@@ -1,8 +1,8 @@
-import { QuireError } from "../../../base/errors.js";
-import type { KafkaGroupCoordinator } from "../../../protocols/kafka/state/groups/kafka-group-coordinator.js";
-import type { Committer, OffsetToCommit, Refusal } from "../../../protocols/kafka/state/groups/kafka-groups-port.js";
-import type { LocalTransactions } from "../transactions/local-transactions.js";
-import type { KafkaProducer } from "./id-steps.js";
+import { QuireError } from "../../../../base/errors.js";
+import type { KafkaProducer } from "../../../../core/broker/kafka-transactions/id-steps.js";
+import type { LocalTransactions } from "../../../../core/broker/transactions/local-transactions.js";
+import type { KafkaGroupCoordinator } from "./kafka-group-coordinator.js";
+import type { Committer, OffsetToCommit, Refusal } from "./kafka-groups-port.js";
 
 export interface OffsetsToHold {
   readonly producer: KafkaProducer;
