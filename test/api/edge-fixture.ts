@@ -2,6 +2,7 @@ import type { TestContext } from "node:test";
 import type { EdgeLimits } from "../../src/api/edge.js";
 import { GrpcRemoteBroker } from "../../src/api/grpc-remote-broker.js";
 import type { Readiness } from "../../src/api/health.js";
+import type { MethodTable } from "../../src/api/method-row.js";
 import { createMethodTable } from "../../src/api/method-table.js";
 import { PublicServer } from "../../src/api/server.js";
 import { OLDEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
@@ -64,10 +65,15 @@ export interface EdgeOptions extends Omit<LocalBrokerOptions, "clock"> {
   readonly leaderWaitMsMax?: number;
   readonly steps?: readonly CallStep[];
   readonly login?: CallStep;
+  /** Default: the rows of the core. */
+  readonly methods?: MethodTable;
 }
 
 /** A broker with its real services on a free port, over fake replicas and a fake cluster view. */
-export async function startEdge(context: TestContext, { limits = {}, leaderWaitMsMax = 1_000, steps = [], login, ...options }: EdgeOptions = {}) {
+export async function startEdge(
+  context: TestContext,
+  { limits = {}, leaderWaitMsMax = 1_000, steps = [], login, methods = createMethodTable(), ...options }: EdgeOptions = {},
+) {
   const clock = new TurnClock();
   const { replicas, lead, ...broker } = createLocalBroker(context, { ...options, clock });
   const readiness = new FakeReadiness();
@@ -88,7 +94,7 @@ export async function startEdge(context: TestContext, { limits = {}, leaderWaitM
   const statistics = createOwnStatistics({ ...broker, replicas }).cluster;
   const connections = new ConnectionRegistry({ nodeId: broker.view.self, clock, random: broker.random });
   const server = new PublicServer({
-    methods: createMethodTable(),
+    methods,
     routing,
     connections,
     listen: "127.0.0.1:0",

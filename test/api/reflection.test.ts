@@ -20,6 +20,7 @@ import {
   statisticsService,
   transactionService,
 } from "../../src/wire/services.js";
+import { allMethods } from "../support/all-methods.js";
 import { PlainClient } from "../system/plain-client.js";
 import { startEdge } from "./edge-fixture.js";
 
@@ -39,11 +40,11 @@ const services = [
   operationsService,
   copyService,
   backupService,
-];
+].filter((methods) => Object.values(methods).some(({ path }) => allMethods.has(path)));
 
 for (const version of ["grpc-v1", "grpc-v1alpha"])
   test(`buf curl finds and calls the methods of every service by reflection (${version})`, async (context) => {
-    const { server } = await startEdge(context);
+    const { server } = await startEdge(context, { methods: allMethods });
     const curl = async (path: string, ...flags: string[]): Promise<string> => {
       const url = `http://${server.address}/${path}`;
       const args = ["curl", "--protocol=grpc", "--http2-prior-knowledge", `--reflect-protocol=${version}`, ...flags, url];

@@ -1,7 +1,21 @@
+import { readdirSync } from "node:fs";
+import type { MethodRow } from "../../src/api/method-row.js";
 import { createMethodTable } from "../../src/api/method-table.js";
-import { amqpMethods } from "../../src/protocols/amqp/service/amqp-methods.js";
-import { mqttMethods } from "../../src/protocols/mqtt/service/mqtt-methods.js";
-import { halfMessageMethods } from "../../src/protocols/rocketmq/service/half-message-methods.js";
+import { protocols } from "../../src/installed/broker.js";
 
-/** The rows of the core and of all installed protocols. */
-export const allMethods = createMethodTable([...amqpMethods, ...mqttMethods, ...halfMessageMethods]);
+/** Finds the rows by the names of their files, so that the general tests import no protocol. */
+async function rowsOf(protocol: string): Promise<MethodRow[]> {
+  const folder = new URL(`../../src/protocols/${protocol}/service/`, import.meta.url);
+  const files = readdirSync(folder).filter((file) => file.endsWith("-methods.js"));
+  const modules: Record<string, readonly MethodRow[]>[] = await Promise.all(files.map((file) => import(new URL(file, folder).href)));
+  return modules.flatMap((module) => Object.values(module).flat());
+}
+
+/** The rows of the core and of all installed protocols. Their handlers lack the protocols' parts. */
+export const allMethods = createMethodTable((await Promise.all(protocols.map(({ name }) => rowsOf(name)))).flat());
+
+const METHODS_OF_PROTOCOLS = { amqp: /Amqp/, mqtt: /Mqtt/, rocketmq: /HalfMessage/ };
+
+/** Whether the method with this path or name belongs to the core or to an installed protocol. */
+export const isInstalled = (method: string): boolean =>
+  Object.entries(METHODS_OF_PROTOCOLS).every(([protocol, methods]) => !methods.test(method) || protocols.some(({ name }) => name === protocol));

@@ -8,7 +8,7 @@ import { QuireError } from "../../../src/base/errors.js";
 import { defaultQueueSettings } from "../../../src/base/queues/queue-settings.js";
 import { type Lookup, onQueue, toConfigureQueue } from "../../../src/server/routing/needs.js";
 import type { ProgressMessage } from "../../../src/wire/generated/messages.js";
-import { allMethods } from "../../support/all-methods.js";
+import { allMethods, isInstalled } from "../../support/all-methods.js";
 import { loadProto, protoRoot } from "../../support/load-proto.js";
 
 const files = readdirSync(join(protoRoot, "quire"), { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".proto"));
@@ -16,7 +16,7 @@ const methods = Object.values(loadProto(files.map((file) => `quire/${file}`)))
   .filter((definition) => !("format" in definition))
   .flatMap((service) => Object.values(service) as MethodDefinition<object, object>[])
   // Brokers call this service in their own name. Their certificates admit them.
-  .filter(({ path }) => !path.startsWith("/quire.internal.v1.PeerService/"));
+  .filter(({ path }) => !path.startsWith("/quire.internal.v1.PeerService/") && isInstalled(path));
 
 test("every method of the .proto files has a row in the table of permissions, and every row has a method", () => {
   assert.deepEqual([...allMethods.keys()].sort(), methods.map(({ path }) => path).sort());
