@@ -27,7 +27,7 @@ export async function buildAll({ checksTypes }) {
   removeLeftovers(files);
   const sources = files.filter((file) => file.endsWith(".ts"));
   const ofPackage = sources.filter((file) => file.startsWith("src/"));
-  const ofPage = files.filter((file) => /^src\/(console\/web|base|protocols\/\w+\/(model|web))\//.test(file));
+  const ofPage = files.filter((file) => /^src\/(console\/web|base|protocols\/\w+\/(model|web))\//.test(file) || file === "src/installed/web.ts");
   await together([
     buildModules(stages, sources, protos),
     checksTypes && stages.run("types", sources, checkTypes),

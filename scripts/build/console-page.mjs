@@ -10,7 +10,7 @@ const source = "src/console/web";
 const target = `dist/${source}`;
 
 /** The page may contain these sources. Everything else of the project is for Node. */
-const BUNDLED = /^(src\/console\/web|src\/base|src\/protocols\/\w+\/(model|web)|node_modules)\//;
+const BUNDLED = /^(src\/console\/web|src\/base|src\/protocols\/\w+\/(model|web)|node_modules)\/|^src\/installed\/web\.ts$/;
 
 /** @param {(file: string) => boolean} isUnchanged */
 export async function writeConsolePage(isUnchanged) {

@@ -7,7 +7,8 @@ import { filesIn, write } from "./files.mjs";
 export const SOURCE_FOLDERS = ["src", "test", "scripts", "examples"];
 
 /** Whether Node runs this file. The console's page is bundled from its sources, and only its model runs in tests. The Nest application has its own settings. */
-const isForNode = (/** @type {string} */ file) => /(?<!\.d)\.ts$/.test(file) && !/^(src\/console\/web\/(?!model\/)|test\/client\/frameworks\/nest-app\/)/.test(file);
+const isForNode = (/** @type {string} */ file) =>
+  /(?<!\.d)\.ts$/.test(file) && !/^(src\/console\/web\/(?!model\/)|src\/installed\/web\.ts|test\/client\/frameworks\/nest-app\/)/.test(file);
 
 /** @param {string} source @param {string} ending */
 const outputOf = (source, ending) => `dist/${source.replace(/\.ts$/, ending)}`;

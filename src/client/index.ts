@@ -15,30 +15,7 @@ export type { Filter } from "../base/filters/filter.js";
 export type { OnChildFailure } from "../base/queues/flow-link.js";
 export type { MissedOccurrences, ScheduleHolder, ScheduleOverlap } from "../base/queues/schedule-rules.js";
 export type { AcksName, CompressionName } from "../base/records/record-batch.js";
-export type { AmqpAdmin, AmqpPageOptions, ImportDefinitionsOptions, ListAmqpOptions } from "../protocols/amqp/client/amqp.js";
-export type { AmqpDeclarations, AmqpNames, AmqpObjects, AmqpQueueStorage } from "../protocols/amqp/client/amqp-description.js";
-export type { AmqpKind } from "../protocols/amqp/model/descriptions.js";
-export type { ImportEntry, ImportOutcome } from "../protocols/amqp/model/import-entry.js";
-export type { AmqpName } from "../protocols/amqp/model/topology.js";
-export type { MqttAdmin, MqttMapOptions, MqttMappingsRequest } from "../protocols/mqtt/client/mqtt.js";
-export type { MqttClientsOptions, MqttGroupsOptions, MqttPage, MqttRetainedOptions, MqttRetainedPage } from "../protocols/mqtt/client/mqtt-lists.js";
-export type { MqttMappingRequest, MqttPlace } from "../protocols/mqtt/client/mqtt-mappings.js";
-export type {
-  MqttClient,
-  MqttClientDetail,
-  MqttCounts,
-  MqttGaps,
-  MqttMessage,
-  MqttOrder,
-  MqttSelection,
-  MqttSharedGroup,
-  MqttSharedGroupDetail,
-  MqttSubscription,
-  MqttSummary,
-  MqttTotals,
-} from "../protocols/mqtt/model/descriptions.js";
-export type { ChangedMappings as ChangedMqttMappings, Mapping as MqttMapping, MappingTable as MqttMappings } from "../protocols/mqtt/model/mapping.js";
-export type { HalfMessage, HalfMessageCounts, HalfMessagePage, HalfMessages, ListHalfMessagesOptions } from "../protocols/rocketmq/client/half-messages.js";
+export type * from "../installed/client-types.js";
 export type { ClientConnections, ConnectionPage, ListConnectionsOptions } from "./admin/client-connections.js";
 export type { ClusterDescription, IncompleteReplica, ReplicaDescription } from "./admin/cluster-description.js";
 export type {

@@ -1,8 +1,6 @@
 import { checkTopicName } from "../base/names.js";
 import { aborted, pause } from "../base/waiting.js";
-import { AmqpAdmin } from "../protocols/amqp/client/amqp.js";
-import { MqttAdmin } from "../protocols/mqtt/client/mqtt.js";
-import { HalfMessages } from "../protocols/rocketmq/client/half-messages.js";
+import { type ClassOf, type ProtocolMethods, protocolClasses } from "../installed/client.js";
 import { ClientConnections } from "./admin/client-connections.js";
 import type { ClusterDescription } from "./admin/cluster-description.js";
 import type { Groups } from "./admin/groups.js";
@@ -57,7 +55,10 @@ export type ClientState = "ready" | "disconnected" | "closing" | "closed";
 
 const TOPIC_NAMES = ["serializer", ...SCHEMA_NAMES];
 
+export interface Quire extends ProtocolMethods {}
+
 /** A client that is connected to a cluster. `connect` creates it. */
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the static block defines the methods of the interface.
 export class Quire implements AsyncDisposable {
   readonly #parts: ClientParts;
   readonly #closing = new AbortController();
@@ -65,6 +66,18 @@ export class Quire implements AsyncDisposable {
   readonly #givingUp = new AbortController();
   readonly #releaseProcess: () => void;
   #closed: Promise<void> | undefined;
+
+  // The methods of protocols are on the prototype like all others, where programs can replace them with mocks.
+  static {
+    for (const [name, Class] of Object.entries<ClassOf<object>>(protocolClasses)) {
+      const methods = {
+        [name](this: Quire): object {
+          return new Class(this.#parts.metadata.calls, this.#parts.options);
+        },
+      };
+      Object.defineProperty(Quire.prototype, name, { value: methods[name], writable: true, configurable: true });
+    }
+  }
 
   /** @internal */
   constructor(options: ClientOptions, ports: ClientPorts, compressor?: BatchCompressor) {
@@ -233,24 +246,9 @@ export class Quire implements AsyncDisposable {
     return new ClientConnections(this.#parts.metadata);
   }
 
-  /** Returns the object that administers the virtual hosts, policies, exchanges, queues and bindings of AMQP. */
-  amqp(): AmqpAdmin {
-    return new AmqpAdmin(this.#parts.metadata.calls, this.#parts.options);
-  }
-
-  /** Returns the object that administers MQTT. */
-  mqtt(): MqttAdmin {
-    return new MqttAdmin(this.#parts.metadata.calls, this.#parts.options);
-  }
-
   /** Returns the object that lists and aborts open transactions. */
   transactions(): Transactions {
     return new Transactions(this.#parts.metadata, this.#parts.options.adminTimeoutMs);
-  }
-
-  /** Returns the object that lists, commits and discards the half messages of RocketMQ producers. */
-  halfMessages(): HalfMessages {
-    return new HalfMessages(this.#parts.metadata.calls, this.#parts.options.adminTimeoutMs);
   }
 
   /** Returns the object that lists, describes, resets and deletes consumer groups. */

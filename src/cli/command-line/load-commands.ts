@@ -2,15 +2,11 @@
  * The table of all commands. Normally, only the command that runs is loaded, because loading all of them takes as long
  * as starting Node.
  */
-import type { CommandModule } from "yargs";
-import type { AmqpKind } from "../../client/index.js";
-import { commandGroup, nameOf } from "./command.js";
-import { withoutMark } from "./operands.js";
-import { unknownCommand } from "./usage-errors.js";
 
-/** Loads a command. @param args the words after its name */
-type LoadCommand = (args: readonly string[]) => Promise<CommandModule>;
-type Commands = Readonly<Record<string, LoadCommand>>;
+import type { CommandModule } from "yargs";
+import { protocolCommands } from "../../installed/commands.js";
+import { commandGroup, nameOf } from "./command.js";
+import { type Commands, lazyGroup, load } from "./command-table.js";
 
 const topicCommands: Commands = {
   create: async () => (await import("../commands/topic-create.js")).topicCreateCommand,
@@ -51,7 +47,7 @@ const queueCommands: Commands = {
   promote: async () => (await import("../commands/queue-reschedule.js")).queuePromoteCommand,
   drain: async () => (await import("../commands/queue-drain.js")).queueDrainCommand,
   delete: async () => (await import("../commands/queue-delete.js")).queueDeleteCommand,
-  dead: async (args) => commandGroup("queue dead", "List, retry and discard dead letters", await load("queue dead", deadLetterCommands, args)),
+  dead: lazyGroup("queue dead", "List, retry and discard dead letters", deadLetterCommands),
 };
 
 const flowCommands: Commands = {
@@ -74,12 +70,6 @@ const schemaCommands: Commands = {
   update: async () => (await import("../commands/schema-update.js")).schemaUpdateCommand,
 };
 
-const halfMessageCommands: Commands = {
-  list: async () => (await import("../../protocols/rocketmq/tools/half-message-list.js")).halfMessageListCommand,
-  commit: async () => (await import("../../protocols/rocketmq/tools/half-message-decide.js")).halfMessageCommitCommand,
-  discard: async () => (await import("../../protocols/rocketmq/tools/half-message-decide.js")).halfMessageDiscardCommand,
-};
-
 const transactionCommands: Commands = {
   list: async () => (await import("../commands/transaction-list.js")).transactionListCommand,
   abort: async () => (await import("../commands/transaction-abort.js")).transactionAbortCommand,
@@ -88,39 +78,6 @@ const transactionCommands: Commands = {
 const connectionCommands: Commands = {
   list: async () => (await import("../commands/connection-list.js")).connectionListCommand,
   close: async () => (await import("../commands/connection-close.js")).connectionCloseCommand,
-};
-
-const amqpGroup = (kind: AmqpKind, summary: string) => async (): Promise<CommandModule> => {
-  const [{ amqpListCommands }, { amqpChangeCommands }] = await Promise.all([
-    import("../../protocols/amqp/tools/commands/amqp-list.js"),
-    import("../../protocols/amqp/tools/commands/amqp-change.js"),
-  ]);
-  return commandGroup(`amqp ${kind}`, summary, [amqpListCommands[kind], ...amqpChangeCommands[kind]]);
-};
-
-const amqpCommands: Commands = {
-  import: async () => (await import("../../protocols/amqp/tools/commands/amqp-import.js")).amqpImportCommand,
-  export: async () => (await import("../../protocols/amqp/tools/commands/amqp-export.js")).amqpExportCommand,
-  vhost: amqpGroup("vhost", "List, create and delete virtual hosts"),
-  queue: amqpGroup("queue", "List, create, purge and delete queues"),
-  exchange: amqpGroup("exchange", "List, create and delete exchanges"),
-  binding: amqpGroup("binding", "List, create and delete bindings"),
-  policy: amqpGroup("policy", "List, set and delete policies"),
-};
-
-const mqttCommands: Commands = {
-  status: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-sessions.js")).mqttStatusCommand,
-  clients: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-sessions.js")).mqttClientsCommand,
-  client: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-sessions.js")).mqttClientCommand,
-  "delete-session": async () => (await import("../../protocols/mqtt/tools/commands/mqtt-sessions.js")).mqttDeleteSessionCommand,
-  groups: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-sessions.js")).mqttGroupsCommand,
-  group: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-sessions.js")).mqttGroupCommand,
-  retained: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-retained-messages.js")).mqttRetainedCommand,
-  message: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-retained-messages.js")).mqttMessageCommand,
-  "delete-retained": async () => (await import("../../protocols/mqtt/tools/commands/mqtt-retained-messages.js")).mqttDeleteRetainedCommand,
-  mappings: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-mappings.js")).mqttMappingsCommand,
-  map: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-mappings.js")).mqttMapCommand,
-  unmap: async () => (await import("../../protocols/mqtt/tools/commands/mqtt-mappings.js")).mqttUnmapCommand,
 };
 
 const clusterCommands: Commands = {
@@ -208,38 +165,35 @@ const commands: Commands = {
   dev: async () => (await import("../commands/dev.js")).devCommand,
   init: async () => (await import("../commands/init.js")).initCommand,
   server: async () => (await import("../commands/server.js")).serverCommand,
-  topic: async (args) => commandGroup("topic", "Create, show, change and delete topics", await load("topic", topicCommands, args)),
+  topic: lazyGroup("topic", "Create, show, change and delete topics", topicCommands),
   produce: async () => (await import("../commands/produce.js")).produceCommand,
   consume: async () => (await import("../commands/consume.js")).consumeCommand,
-  group: async (args) => commandGroup("group", "Show, reset and delete consumer groups", await load("group", groupCommands, args)),
-  queue: async (args) => commandGroup("queue", "Create, show and change queue groups, their jobs and dead letters", await load("queue", queueCommands, args)),
-  flow: async (args) => commandGroup("flow", "Send and show jobs that wait for other jobs", await load("flow", flowCommands, args)),
-  schedule: async (args) => commandGroup("schedule", "Show, set and delete repeating jobs", await load("schedule", scheduleCommands, args)),
-  schema: async (args) => commandGroup("schema", "Keep schemas, and check their changes", await load("schema", schemaCommands, args)),
-  transaction: async (args) => commandGroup("transaction", "Show and abort open transactions", await load("transaction", transactionCommands, args)),
-  "half-message": async (args) =>
-    commandGroup("half-message", "Show and decide RocketMQ's half messages", await load("half-message", halfMessageCommands, args)),
-  amqp: async (args) => commandGroup("amqp", "Import RabbitMQ's definitions; show and change exchanges and queues", await load("amqp", amqpCommands, args)),
-  mqtt: async (args) => commandGroup("mqtt", "Manage MQTT sessions, retained messages and mappings", await load("mqtt", mqttCommands, args)),
-  connection: async (args) => commandGroup("connection", "Show and close the connections of clients", await load("connection", connectionCommands, args)),
-  cluster: async (args) => commandGroup("cluster", "Show and rebalance the cluster, and finish an upgrade", await load("cluster", clusterCommands, args)),
-  broker: async (args) => commandGroup("broker", "Add, drain, remove and replace brokers", await load("broker", brokerCommands, args)),
-  partition: async (args) => commandGroup("partition", "Move a partition to other brokers", await load("partition", partitionCommands, args)),
-  move: async (args) => commandGroup("move", "Show, cancel and throttle the moves of partitions", await load("move", moveCommands, args)),
+  group: lazyGroup("group", "Show, reset and delete consumer groups", groupCommands),
+  queue: lazyGroup("queue", "Create, show and change queue groups, their jobs and dead letters", queueCommands),
+  flow: lazyGroup("flow", "Send and show jobs that wait for other jobs", flowCommands),
+  schedule: lazyGroup("schedule", "Show, set and delete repeating jobs", scheduleCommands),
+  schema: lazyGroup("schema", "Keep schemas, and check their changes", schemaCommands),
+  transaction: lazyGroup("transaction", "Show and abort open transactions", transactionCommands),
+  ...protocolCommands,
+  connection: lazyGroup("connection", "Show and close the connections of clients", connectionCommands),
+  cluster: lazyGroup("cluster", "Show and rebalance the cluster, and finish an upgrade", clusterCommands),
+  broker: lazyGroup("broker", "Add, drain, remove and replace brokers", brokerCommands),
+  partition: lazyGroup("partition", "Move a partition to other brokers", partitionCommands),
+  move: lazyGroup("move", "Show, cancel and throttle the moves of partitions", moveCommands),
   export: async () => (await import("../commands/export.js")).exportCommand,
   apply: async () => (await import("../commands/apply.js")).applyCommand,
   mirror: async () => (await import("../commands/mirror.js")).mirrorCommand,
-  backup: async (args) => commandGroup("backup", "Make, list, verify and prune backups", await load("backup", backupCommands, args)),
+  backup: lazyGroup("backup", "Make, list, verify and prune backups", backupCommands),
   restore: async () => (await import("../commands/restore.js")).restoreCommand,
-  certs: async (args) => commandGroup("certs", "Make and renew the certificates of brokers and users", await load("certs", certsCommands, args)),
+  certs: lazyGroup("certs", "Make and renew the certificates of brokers and users", certsCommands),
   top: async () => (await import("../commands/top.js")).topCommand,
   login: async () => (await import("../commands/login.js")).loginCommand,
   logout: async () => (await import("../commands/logout.js")).logoutCommand,
   whoami: async () => (await import("../commands/whoami.js")).whoamiCommand,
-  user: async (args) => commandGroup("user", "Create, change, delete and list users", await load("user", userCommands, args)),
-  token: async (args) => commandGroup("token", "Create, revoke and list API tokens", await load("token", tokenCommands, args)),
-  rule: async (args) => commandGroup("rule", "Say who may do what", await load("rule", ruleCommands, args)),
-  quota: async (args) => commandGroup("quota", "Limit the traffic of users and clients", await load("quota", quotaCommands, args)),
+  user: lazyGroup("user", "Create, change, delete and list users", userCommands),
+  token: lazyGroup("token", "Create, revoke and list API tokens", tokenCommands),
+  rule: lazyGroup("rule", "Say who may do what", ruleCommands),
+  quota: lazyGroup("quota", "Limit the traffic of users and clients", quotaCommands),
   config: async () => (await import("../commands/config.js")).configCommand,
   doctor: doctorCommands,
   health: async () => (await import("../commands/health.js")).healthCommand,
@@ -255,14 +209,3 @@ export const commandNames: readonly string[] = Object.keys(commands);
  * @throws QuireError INVALID_FIELD for an unknown command without `--help`
  */
 export const loadCommands = (args: readonly string[]): Promise<CommandModule[]> => load("", commands, args);
-
-async function load(group: string, among: Commands, [word = "", ...rest]: readonly string[]): Promise<CommandModule[]> {
-  const name = withoutMark(word);
-  const found = Object.hasOwn(among, name) ? among[name] : undefined;
-  if (found !== undefined) return [await found(rest)];
-  // The version needs no command, and loading all of them would take most of its time.
-  if (name === "--version" && rest.length === 0) return [];
-  const isCommand = name !== "" && !name.startsWith("-");
-  if (isCommand && !rest.includes("--help") && !rest.includes("-h")) throw unknownCommand(group, name, Object.keys(among));
-  return await Promise.all(Object.values(among).map((each) => each([])));
-}

@@ -2,12 +2,12 @@ import { JOB_STATES } from "../../base/queues/job-states.js";
 import { formatDuration } from "../../base/text/exact-units.js";
 import type { QueueDescription } from "../../client/index.js";
 import { formatOldest, formatReported, formatWorkers, queueCondition, queueSettingRows, queueTotalRows } from "../../console/web/model/queues.js";
-import { amqpQueueRow } from "../../protocols/amqp/tools/commands/amqp-queue-text.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption } from "../options/shared-options.js";
 import { plural, properties, table } from "../output/print.js";
+import { servedQueueRow } from "../output/served-queue-text.js";
 import { findQueue, queueArgument, queueTopicOption, queueWords } from "../queues/find-queue.js";
 import { blockedReaderLines } from "../status/security-warnings.js";
 
@@ -41,7 +41,7 @@ function textOf(queue: QueueDescription, words: string): string {
     properties([
       ["group", queue.group],
       ["topic", queue.topic],
-      ...amqpQueueRow(queue.amqpQueue),
+      ...servedQueueRow(queue.amqpQueue),
       ["state", typeof condition === "string" ? condition : condition.text],
       ["oldest waiting", formatOldest(queue)],
       ["workers", formatWorkers(queue)],

@@ -2,12 +2,12 @@ import { ifGiven } from "../../base/if-given.js";
 import { JOB_STATES } from "../../base/queues/job-states.js";
 import type { QueueDescription } from "../../client/index.js";
 import { formatOldest, formatReported, formatWorkers, queueCondition } from "../../console/web/model/queues.js";
-import { amqpQueueCell, amqpQueueHead } from "../../protocols/amqp/tools/commands/amqp-queue-text.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption, prefixOption } from "../options/shared-options.js";
 import { table } from "../output/print.js";
+import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.js";
 
 export const queueListCommand = command({
   usage: "queue list",
@@ -33,7 +33,7 @@ const NONE = 'No queue groups. The first worker creates one: topic.work("NAME", 
 
 const tableOf = (queues: readonly QueueDescription[]): string =>
   table(
-    ["GROUP", "TOPIC", "STATE", ...JOB_STATES.map((state) => state.toUpperCase()), "OLDEST", "WORKERS", ...amqpQueueHead(queues)],
+    ["GROUP", "TOPIC", "STATE", ...JOB_STATES.map((state) => state.toUpperCase()), "OLDEST", "WORKERS", ...servedQueueHead(queues)],
     queues.map((queue) => {
       const condition = queueCondition({ ...queue, workers: queue.workers.length });
       return [
@@ -43,7 +43,7 @@ const tableOf = (queues: readonly QueueDescription[]): string =>
         ...JOB_STATES.map((state) => formatReported(queue[state], queue)),
         formatOldest(queue),
         formatWorkers(queue),
-        ...amqpQueueCell(queue.amqpQueue),
+        ...servedQueueCell(queue.amqpQueue),
       ];
     }),
   );

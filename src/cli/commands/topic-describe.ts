@@ -1,11 +1,11 @@
 import type { Quire, ReplicaDescription, TopicDescription } from "../../client/index.js";
-import { amqpQueueRow } from "../../protocols/amqp/tools/commands/amqp-queue-text.js";
 import { command } from "../command-line/command.js";
 import { showReport, watchOption } from "../live/show-report.js";
 import { connectionOptions } from "../options/connection.js";
 import { jsonOption, topicArgument } from "../options/shared-options.js";
 import { settingRows } from "../options/topic-settings.js";
 import { plural, properties, table } from "../output/print.js";
+import { servedQueueRow } from "../output/served-queue-text.js";
 import { missingInTopic } from "../status/incomplete-replicas.js";
 import { type TierStatus, tierStatusOf, tierStatusText } from "../status/tier-status.js";
 
@@ -57,7 +57,7 @@ function textOf({ topic, partitions, tiers }: Described): string {
   return [
     properties([
       ["topic", topic.name],
-      ...amqpQueueRow(topic.amqpQueue),
+      ...servedQueueRow(topic.amqpQueue),
       ["id", topic.topicId],
       ["created", new Date(topic.createdMs).toISOString()],
       ...settingRows(topic),

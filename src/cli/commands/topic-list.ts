@@ -1,8 +1,8 @@
-import { amqpQueueCell, amqpQueueHead } from "../../protocols/amqp/tools/commands/amqp-queue-text.js";
 import { command } from "../command-line/command.js";
 import { connectionOptions, withQuire } from "../options/connection.js";
 import { jsonOption, prefixOption } from "../options/shared-options.js";
 import { print, printJson, table } from "../output/print.js";
+import { servedQueueCell, servedQueueHead } from "../output/served-queue-text.js";
 
 export const topicListCommand = command({
   usage: "topic list",
@@ -15,7 +15,7 @@ export const topicListCommand = command({
     if (topics.length === 0) return print("No topics. To create one: quire topic create NAME");
     print(
       table(
-        ["TOPIC", "PARTITIONS", "N", "W", "R", "FLUSH", ...amqpQueueHead(topics)],
+        ["TOPIC", "PARTITIONS", "N", "W", "R", "FLUSH", ...servedQueueHead(topics)],
         topics.map(({ name, partitions, replicas, writeQuorum, readQuorum, settings, amqpQueue }) => [
           name,
           partitions,
@@ -23,7 +23,7 @@ export const topicListCommand = command({
           writeQuorum,
           readQuorum,
           settings.flush ?? "batch",
-          ...amqpQueueCell(amqpQueue),
+          ...servedQueueCell(amqpQueue),
         ]),
       ),
     );

@@ -4,8 +4,7 @@ import { onAbort } from "../../base/on-abort.js";
 import { type Clock, type Logger, silentLogger } from "../../base/ports.js";
 import { systemClock, systemRandom } from "../../base/system-ports.js";
 import { type ConnectOptions, connect, type Quire } from "../../client/index.js";
-import { amqpRoutes } from "../../protocols/amqp/tools/amqp-routes.js";
-import { mqttRoutes } from "../../protocols/mqtt/tools/mqtt-routes.js";
+import { protocolRoutes } from "../../installed/console.js";
 import { type ConsoleSecurity, NO_SECURITY } from "../console-security.js";
 import type { Playground } from "../playground.js";
 import { accessRoutes } from "./access-routes.js";
@@ -98,8 +97,7 @@ class ClusterConsoleApi implements ConsoleApi {
       ...scheduleRoutes,
       ...transactionRoutes,
       ...connectionRoutes,
-      ...amqpRoutes,
-      ...mqttRoutes,
+      ...protocolRoutes,
       ...accessRoutes,
       ...schemaRoutes,
       ...operationRoutes,

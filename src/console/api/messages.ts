@@ -18,16 +18,7 @@
  * | `GET /queues/:topic/:group/flow?partition=&offset=` | `FlowAnswer` |
  * | `GET /topics/:topic/schedules?contains=`, `GET /topics/:topic/schedules/:schedule` | `SchedulesAnswer`, `WholeSchedule` |
  * | `GET /transactions` | `TransactionList` of the client |
- * | `GET /half-messages` | `HalfMessageCounts` of the client |
- * | `GET /topics/:topic/half-messages?state&after` | `HalfMessagesAnswer` |
  * | `GET /connections?contains=&order=&after=&pageSize=` | `ConnectionPage` of the client |
- * | `GET /amqp` | `AmqpAnswer` |
- * | `GET /amqp/objects?kind=&vhost=&source=&contains=&order=&after=&pageSize=` | `StatisticsPage` of the client's `AmqpObjects[kind]` |
- * | `GET /mqtt`, `GET /mqtt/mappings`, `GET /mqtt/group?filter=` | `MqttSummary`, `MqttMappings` and `MqttSharedGroupDetail` of the client |
- * | `GET /mqtt/clients?state=&contains=&order=&after=&pageSize=` (also `/groups`, without `state`) | `MqttPage` of the client |
- * | `GET /mqtt/client?id=` | `MqttClientAnswer` |
- * | `GET /mqtt/retained?filter=&after=`, `GET /mqtt/message?name=` | `MqttRetainedAnswer`, `ShownMqttMessage` |
- * | `POST /mqtt/delete-session` with `{ id }`, `POST /mqtt/delete-retained` with `{ filter }` | `{}`, `CountAnswer` |
  * | `GET /history?cluster=true` or `?nodeId=` or `?topic=` or `?group=` or `?topic=&queue=`, with `&durationMs=` | `History` |
  * | `GET /topics/:topic/records?…` (the fields of `RecordQuery`) | lines of `SearchLine`, as the search goes on; ends when the browser cancels the request |
  * | `GET /topics/:topic/records/:partition/:offset` | `WholeRecord` |
@@ -46,7 +37,6 @@
  * | `POST /queues/:topic/:group/retry-dead` (also `/discard-dead`) with `{ job }`: `"all"`, `{ partition, offset }`, or a list of those | `CountAnswer` |
  * | `POST /queues/:topic/:group/reschedule` with `{ job: { partition, offset } }`, and `delayMs` or `deliverAtMs` | `CountAnswer` |
  * | `POST /transactions/:transaction/abort` | `AbortAnswer` |
- * | `POST /topics/:topic/half-messages/:transaction/commit`, `…/discard` | `{}` |
  * | `POST /connections/:connection/close` | `{}` |
  * | `GET /users?contains=&after=&pageSize=` (also `/tokens`, `/rules`, `/quotas`, `/schemas`) | a page of `ListedUser`, `ListedToken`, `AccessRule`, `Quota`, `SubjectDescription` |
  * | `POST /users` (also `/update`, `/delete`) with `name` and the client's options | `UserDescription` of the client, or `{}` |
@@ -57,9 +47,10 @@
  * | `GET /moves`; `GET /cluster/rebalance-plan`, `GET /brokers/:nodeId/replace-plan?successor=` | `MoveList`; `MovePlan` of the client |
  * | `POST /moves` with `{ moves }`, `POST /brokers/:nodeId/drain` (also `/resume`, and `/replace` with `{ successor }`), `POST /topics/:topic/trim-all` | `{}` |
  * | `POST /cluster/upgrade` | `{ level }` |
- * | `POST /mqtt/map` with `{ filter, topic }`, `POST /mqtt/unmap` with `{ filter }`; `GET /mqtt/payload?name=` | `MqttMappings`; the bytes, as a download |
  * | `GET /playground`, `POST /playground/brokers/:nodeId` with `{ action }` | `PlaygroundAnswer`; 404 unless `quire dev` serves the console |
  * | `POST /playground/acknowledgements` | lines of `Acknowledgement`, while the request is open |
+ *
+ * Each protocol lists its requests in `web/NAME-answers.ts` of its folder.
  *
  * The server refuses every `POST` with 403 if it comes from another site or lacks the header `Content-Type: application/json`. A read-only console accepts only
  * login and logout. All requests but the first five get 401 if their session has ended, or if they have none and `auth.mode` is required.
@@ -67,16 +58,12 @@
 
 import type { AccessRule, CredentialKind } from "../../base/access/access.js";
 import type {
-  AmqpObjects,
   ClusterStatistics,
   Compatibility,
   FlowDescription,
-  HalfMessage,
   JobDescription,
   JobPlace,
   JobState,
-  MqttClientDetail,
-  MqttMessage,
   PartitionStatistics,
   ScheduleDescription,
   SchemaVersion,
@@ -135,10 +122,6 @@ export interface ClusterAnswer extends ClusterStatistics {
   readonly clusterId: string;
   /** Whether the console can kill, pause and start brokers. */
   readonly playground: boolean;
-}
-
-export interface AmqpAnswer {
-  readonly vhosts: readonly AmqpObjects["vhost"][];
 }
 
 export interface TopicAnswer {
@@ -332,25 +315,4 @@ export interface Acknowledgement {
   /** Absent if the record failed. */
   readonly tookMs?: number;
   readonly error?: string;
-}
-
-/** The payload is absent unless the user may read the MQTT topic. */
-export interface ShownMqttMessage extends Omit<MqttMessage, "payload" | "correlationData"> {
-  readonly payload: Data | undefined;
-  readonly correlationHex: string | undefined;
-}
-
-export interface MqttClientAnswer extends Omit<MqttClientDetail, "will"> {
-  readonly will: ShownMqttMessage | undefined;
-}
-
-export interface MqttRetainedAnswer {
-  readonly items: readonly ShownMqttMessage[];
-  readonly next: string | undefined;
-}
-
-export interface HalfMessagesAnswer {
-  /** `preview` is decoded as UTF-8. */
-  readonly items: readonly (Omit<HalfMessage, "preview"> & { readonly preview: string })[];
-  readonly next?: string | undefined;
 }

@@ -5,16 +5,9 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
 import type { BrokerStatistics, ConnectionPage, TransactionList } from "../../../src/client/index.js";
-import type {
-  Acknowledgement,
-  ClusterAnswer,
-  HalfMessagesAnswer,
-  PlaygroundAnswer,
-  ResetAnswer,
-  SearchLine,
-  SessionAnswer,
-} from "../../../src/console/api/messages.js";
+import type { Acknowledgement, ClusterAnswer, PlaygroundAnswer, ResetAnswer, SearchLine, SessionAnswer } from "../../../src/console/api/messages.js";
 import { SECURITY_HEADERS } from "../../../src/console/server/security-headers.js";
+import type { HalfMessagesAnswer } from "../../../src/protocols/rocketmq/web/rocketmq-answers.js";
 import { MockCluster, type Scenario } from "./mock-cluster.js";
 import { readQueues } from "./mock-queues.js";
 

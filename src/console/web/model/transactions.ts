@@ -1,7 +1,6 @@
-/** Texts about open transactions and half messages, for the console and the command line. */
+/** Texts about open transactions, for the console and the command line. */
 
-import type { HalfMessage, OpenTransaction, TransactionList } from "../../../client/index.js";
-import type { HalfMessagesAnswer } from "../../api/messages.js";
+import type { OpenTransaction, TransactionList } from "../../../client/index.js";
 import { formatCount, plural } from "./format.js";
 
 const PARTITIONS_NAMED = 3;
@@ -26,12 +25,3 @@ export const omittedText = ({ open, total }: TransactionList): string | undefine
 
 export const noneOpenText = ({ unreportedBrokers }: TransactionList): string =>
   unreportedBrokers.length === 0 ? "No transaction is open." : "No transaction is open on the brokers that answered.";
-
-export type ShownHalfMessage = HalfMessagesAnswer["items"][number];
-
-export const shownHalfMessage = (message: HalfMessage): ShownHalfMessage => ({ ...message, preview: new TextDecoder().decode(message.preview) });
-
-export const HALF_DECISIONS = {
-  commit: { title: "Commit", outcome: "committed", effect: "Consumers receive a committed message, even if its producer rolls it back later." },
-  discard: { title: "Discard", outcome: "discarded", effect: "A discarded message is never delivered, even if its producer commits it later." },
-} as const;

@@ -1,19 +1,28 @@
+import { useContext } from "preact/hooks";
 import type { Problem } from "../../../client/index.js";
 import { formatDuration, formatTime } from "../model/format.js";
 import { Mark } from "../parts/mark.js";
 import { measuredMs } from "../shell/cluster.js";
 import { zone } from "../shell/preferences.js";
+import { Protocols } from "../shell/protocol-pages.js";
 import { links } from "../shell/route.js";
 import { Remedies } from "./remedies.js";
 
 function linkOf({ kind, group, kafka, topic, nodeId }: Problem): string {
-  if (kind.startsWith("MQTT_")) return "/mqtt";
   if (kind === "TRANSACTION_BLOCKS_READERS") return "/transactions";
-  if (kind === "HALF_MESSAGES_DEAD" && topic !== undefined) return `${links.halfMessages(topic)}?state=dead`;
   if (kind.startsWith("QUEUE_") && topic !== undefined && group !== undefined) return links.queue(topic, group);
   if (group !== undefined) return links.group({ group, kafka });
   if (topic !== undefined) return links.topic(topic);
   return nodeId === undefined ? "/brokers" : links.broker(nodeId);
+}
+
+function LinkedProblem({ problem }: { readonly problem: Problem }) {
+  const [href = linkOf(problem)] = useContext(Protocols).flatMap((protocol) => protocol.problemLink?.(problem) ?? []);
+  return (
+    <a href={href} data-row="">
+      <Body problem={problem} />
+    </a>
+  );
 }
 
 /** What needs attention, most urgent first, with what to do. */
@@ -24,9 +33,7 @@ export const Problems = ({ problems, isLinked = true }: { readonly problems: rea
         key={`${problem.kind} ${problem.nodeId} ${problem.topic} ${problem.kafka} ${problem.group} ${problem.kind === "MQTT_MESSAGES_LOST" && problem.remedy}`}
       >
         {isLinked ? (
-          <a href={linkOf(problem)} data-row="">
-            <Body problem={problem} />
-          </a>
+          <LinkedProblem problem={problem} />
         ) : (
           <div>
             <Body problem={problem} />

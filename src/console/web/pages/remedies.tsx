@@ -1,10 +1,12 @@
+import { useContext } from "preact/hooks";
 import type { Permission } from "../../../base/access/access.js";
 import type { Problem, QueueDescription } from "../../../client/index.js";
-import { type Advice, adviceOf } from "../model/advice.js";
+import { type Advice, adviceOf, type CoreCommand } from "../model/advice.js";
 import { change } from "../parts/change.js";
 import { confirmChange } from "../parts/confirm.js";
 import { ActionButton } from "../parts/permitted.js";
 import { toast } from "../parts/toast.js";
+import { Protocols } from "../shell/protocol-pages.js";
 import { get, messageOf, pathOf, withQuery } from "../shell/requests.js";
 import { ALTER_CLUSTER, onGroup, onTopic } from "../shell/rights.js";
 import { links } from "../shell/route.js";
@@ -51,8 +53,7 @@ const updateTopic: OfferOf = ({ group, kafka }, { operand: topic, flags }) => {
 const jobs = ({ topic = "", group = "" }: Problem, state: string | undefined): string => withQuery(links.queue(topic, group), { state });
 const schedules: OfferOf = ({ topic = "" }) => ({ text: "Open the schedules", href: links.topic(topic) });
 
-const OFFERS: Readonly<Record<Advice["command"], OfferOf>> = {
-  "amqp policy set": () => ({ text: "Show the policies", href: "/amqp?kind=policy" }),
+const OFFERS: Readonly<Record<CoreCommand, OfferOf>> = {
   "broker drain": ({ nodeId = 0 }) => ({ text: `Drain broker ${nodeId}`, needs: ALTER_CLUSTER, open: () => drainBroker(nodeId) }),
   "broker remove": () => ({ text: "Show the progress", href: "/brokers" }),
   "broker replace": (_, { operand }) => ({ text: `Replace broker ${operand}`, needs: ALTER_CLUSTER, open: () => replaceBroker(Number(operand)) }),
@@ -61,9 +62,6 @@ const OFFERS: Readonly<Record<Advice["command"], OfferOf>> = {
   consume: (_, { operand, flags }) => ({ text: "Open the record", href: links.record(operand, Number(flags["partition"]), Number(flags["from"])) }),
   "group delete": ({ group = "", kafka }) => ({ text: "Delete the group", needs: onGroup("delete", group), open: () => deleteGroup(group, kafka === true) }),
   "group describe": ({ group = "", kafka }) => ({ text: "Show the group", href: links.group({ group, kafka }) }),
-  "half-message list": (_, { operand, flags }) => ({ text: "Show the half messages", href: withQuery(links.halfMessages(operand), flags) }),
-  "mqtt clients": (_, { flags }) => ({ text: "Show the sessions", href: withQuery("/mqtt", flags) }),
-  "mqtt mappings": () => ({ text: "Show the mappings", href: "/mqtt?tab=mappings" }),
   "queue dead list": (problem) => ({ text: "Show the dead letters", href: jobs(problem, "dead") }),
   "queue delete": (problem) => ({ text: "Delete the group", needs: onGroup("delete", problem.group ?? ""), open: withQueue(problem, deleteQueue) }),
   "queue jobs": (problem, { flags }) => ({ text: "Show the jobs", href: jobs(problem, flags["state"]) }),
@@ -78,24 +76,28 @@ const OFFERS: Readonly<Record<Advice["command"], OfferOf>> = {
 };
 
 /** A button or a link for each command in a problem's remedy. */
-export const Remedies = ({ problem }: { readonly problem: Problem }) => (
-  <p class="actions remedies">
-    {adviceOf(problem).map((advice) => {
-      const offer = OFFERS[advice.command](problem, advice);
-      if (offer === undefined) return null;
-      if ("open" in offer)
+export function Remedies({ problem }: { readonly problem: Problem }) {
+  const pages = new Map(useContext(Protocols).flatMap(({ remedies }) => Object.entries(remedies)));
+  const offers: Readonly<Record<string, OfferOf>> = OFFERS;
+  return (
+    <p class="actions remedies">
+      {adviceOf(problem, [...pages.keys()]).map((advice) => {
+        const offer: Offer | undefined = pages.get(advice.command)?.(advice) ?? offers[advice.command]?.(problem, advice);
+        if (offer === undefined) return null;
+        if ("open" in offer)
+          return (
+            <ActionButton key={offer.text} needs={offer.needs} onClick={offer.open}>
+              {offer.text}
+            </ActionButton>
+          );
         return (
-          <ActionButton key={offer.text} needs={offer.needs} onClick={offer.open}>
-            {offer.text}
-          </ActionButton>
+          offer.href !== location.pathname + location.search && (
+            <a key={offer.text} class="button" href={offer.href}>
+              {offer.text}
+            </a>
+          )
         );
-      return (
-        offer.href !== location.pathname + location.search && (
-          <a key={offer.text} class="button" href={offer.href}>
-            {offer.text}
-          </a>
-        )
-      );
-    })}
-  </p>
-);
+      })}
+    </p>
+  );
+}

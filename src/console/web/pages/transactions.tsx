@@ -1,5 +1,5 @@
+import { useContext } from "preact/hooks";
 import type { OpenTransaction, TransactionList } from "../../../client/index.js";
-import { HalfMessageTopics } from "../../../protocols/rocketmq/web/half-messages.js";
 import type { AbortAnswer } from "../../api/messages.js";
 import { formatCount, formatDuration, plural, UNKNOWN } from "../model/format.js";
 import { formatPartitions, noneOpenText, omittedText, unreportedText } from "../model/transactions.js";
@@ -10,6 +10,7 @@ import { Loaded } from "../parts/state.js";
 import { type Column, Table } from "../parts/table.js";
 import { toast } from "../parts/toast.js";
 import { usePolled } from "../shell/polled.js";
+import { Protocols } from "../shell/protocol-pages.js";
 import { pathOf, post, RequestError } from "../shell/requests.js";
 import { mayChange, onCluster } from "../shell/rights.js";
 
@@ -26,11 +27,12 @@ const COLUMNS: readonly Column<OpenTransaction>[] = [
 
 export function Transactions() {
   const polled = usePolled<TransactionList>("/transactions", POLL_MS);
+  const protocols = useContext(Protocols);
   const isUnsupported = polled.error instanceof RequestError && polled.error.reason === "FEATURE_LEVEL_UNSUPPORTED";
   return (
     <Page title="Transactions">
       {isUnsupported ? <Unsupported /> : <Loaded polled={polled}>{(list) => <OpenTransactions list={list} onChange={polled.retry} />}</Loaded>}
-      <HalfMessageTopics />
+      {protocols.map(({ TransactionsSection }) => TransactionsSection && <TransactionsSection />)}
     </Page>
   );
 }

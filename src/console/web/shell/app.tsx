@@ -1,8 +1,5 @@
-import { useEffect } from "preact/hooks";
+import { useContext, useEffect } from "preact/hooks";
 import type { Permission } from "../../../base/access/access.js";
-import { Amqp } from "../../../protocols/amqp/web/amqp-page.js";
-import { Mqtt } from "../../../protocols/mqtt/web/mqtt-page.js";
-import { HalfMessages } from "../../../protocols/rocketmq/web/half-messages.js";
 import type { ClusterAnswer } from "../../api/messages.js";
 import { plural } from "../model/format.js";
 import { Access } from "../pages/access.js";
@@ -28,6 +25,7 @@ import { ToastPlace } from "../parts/toast.js";
 import { cluster } from "./cluster.js";
 import { Footer, Navigation } from "./navigation.js";
 import { usePolled } from "./polled.js";
+import { Protocols } from "./protocol-pages.js";
 import { RequestError } from "./requests.js";
 import { DESCRIBE_CLUSTER, lacks, onGroup, onSchemas, onTopic } from "./rights.js";
 import { type Route, route } from "./route.js";
@@ -71,22 +69,18 @@ function Frame() {
 
 /** Returns the permissions without which a view has nothing to show. Lists need none, because brokers filter them. */
 function needsOf([view = "", name, part, detail]: Route["segments"]): readonly Permission[] {
-  if (view === "topics" && name !== undefined) return [onTopic(part === "records" || part === "half-messages" ? "read" : "describe", name)];
+  if (view === "topics" && name !== undefined) return [onTopic(part === "records" ? "read" : "describe", name)];
   if (view === "groups" && name !== undefined) return [onGroup("describe", name)];
   if (view === "queues" && name !== undefined && part !== undefined) return [onGroup("describe", part), onTopic(detail === "job" ? "read" : "describe", name)];
   if (view === "schemas") return [onSchemas("read")];
-  return view === "transactions" || view === "connections" || view === "mqtt" || view === "brokers" ? [DESCRIBE_CLUSTER] : [];
-}
-
-function TopicView({ topic, part }: { readonly topic: string; readonly part: string | undefined }) {
-  if (part === "records") return <Records topic={topic} />;
-  return part === "half-messages" ? <HalfMessages topic={topic} /> : <TopicPage name={topic} />;
+  return view === "transactions" || view === "connections" || view === "brokers" ? [DESCRIBE_CLUSTER] : [];
 }
 
 function View({ route: { segments, query } }: { readonly route: Route }) {
   const [view = "", name, part, detail] = segments;
   const kafkaGroup = query.get("kafka");
-  const missing = needsOf(segments).find(lacks);
+  const [ofProtocol] = useContext(Protocols).flatMap((protocol) => protocol.view(segments) ?? []);
+  const missing = (ofProtocol?.needs ?? needsOf(segments)).find(lacks);
   if (missing !== undefined) {
     return (
       <Page title="No permission">
@@ -94,7 +88,8 @@ function View({ route: { segments, query } }: { readonly route: Route }) {
       </Page>
     );
   }
-  if (view === "topics" && name !== undefined) return <TopicView key={name} topic={name} part={part} />;
+  if (ofProtocol !== undefined) return <>{ofProtocol.page}</>;
+  if (view === "topics" && name !== undefined) return part === "records" ? <Records key={name} topic={name} /> : <TopicPage key={name} name={name} />;
   if (view === "groups" && name !== undefined) return <GroupPage key={name} name={name} />;
   if (view === "queues" && name !== undefined && part !== undefined) {
     return detail === "job" ? (
@@ -107,8 +102,6 @@ function View({ route: { segments, query } }: { readonly route: Route }) {
   if (view === "topics") return <Topics />;
   if (view === "groups") return kafkaGroup === null ? <Groups /> : <GroupPage key={`kafka ${kafkaGroup}`} name={kafkaGroup} kafka />;
   if (view === "queues") return <Queues />;
-  if (view === "amqp") return <Amqp />;
-  if (view === "mqtt") return <Mqtt />;
   if (view === "transactions") return <Transactions />;
   if (view === "connections") return <Connections />;
   if (view === "brokers") return <Brokers />;

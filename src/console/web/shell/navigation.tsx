@@ -1,28 +1,25 @@
 import type { ComponentChildren } from "preact";
-import type { MqttMappings } from "../../../client/index.js";
-import { isInUse } from "../../../protocols/amqp/web/amqp-model.js";
-import type { AmqpAnswer } from "../../api/messages.js";
+import { useContext } from "preact/hooks";
 import { formatClock } from "../model/format.js";
 import { Logo } from "../parts/logo.js";
 import { toast } from "../parts/toast.js";
 import { cluster } from "./cluster.js";
 import { showKeys } from "./keyboard.js";
-import { usePolled } from "./polled.js";
 import { isDark, theme, zone } from "./preferences.js";
+import { Protocols } from "./protocol-pages.js";
 import { messageOf } from "./requests.js";
 import { DESCRIBE_CLUSTER, lacks, onSchemas } from "./rights.js";
 import { route } from "./route.js";
 import { logOut, session } from "./session.js";
 
-const PROTOCOL_POLL_MS = 30_000;
+/** How often the item of a protocol asks whether the protocol is in use. */
+export const PROTOCOL_POLL_MS = 30_000;
 
-const ICONS: Readonly<Record<string, string>> = {
+const ICONS = {
   overview: "M3 13h4l3-8 4 14 3-6h4",
   topics: "M4 6h16M4 12h16M4 18h16",
   groups: "M9 11a3.5 3.5 0 1 0 0-7 3.5 3.5 0 0 0 0 7Zm-6 9c0-3.5 2.5-6 6-6s6 2.500 6 6M16 4.500a3.500 3.500 0 0 1 0 6M18 14.500c2 .8 3 2.800 3 5.500",
   queues: "M4 7v10M9 7v10M14 12h7M18 9l3 3-3 3",
-  amqp: "M3 12h6l5-7h7M9 12h12M9 12l5 7h7",
-  mqtt: "M5 19h.01M5 12a7 7 0 0 1 7 7M5 5a14 14 0 0 1 14 14",
   transactions: "M8 4H4v16h4M16 4h4v16h-4M8.500 12l2.500 3 4.500-6",
   connections: "M9 3v5M15 3v5M6 8h12v3a6 6 0 0 1-12 0zM12 17v4",
   brokers: "M4 5h16v6H4zM4 13h16v6H4zM8 8h.01M8 16h.01",
@@ -31,37 +28,24 @@ const ICONS: Readonly<Record<string, string>> = {
   playground: "M7 4v16l13-8z",
 };
 
-const Icon = ({ name }: { readonly name: string }) => (
-  <svg viewBox="0 0 24 24" width="20" height="20" aria-hidden="true">
-    <path d={ICONS[name]} />
-  </svg>
-);
-
-function Item({ href, icon, children }: { readonly href: string; readonly icon: string; readonly children: ComponentChildren }) {
+/** `icon` is an SVG path in a box of 24 by 24. */
+export function Item({ href, icon, children }: { readonly href: string; readonly icon: string; readonly children: ComponentChildren }) {
   const isHere = `/${route.value.segments[0] ?? ""}` === href;
   return (
     <li>
       <a href={href} {...(isHere && { "aria-current": "page" })}>
-        <Icon name={icon} />
+        <svg viewBox="0 0 24 24" width="20" height="20" aria-hidden="true">
+          <path d={icon} />
+        </svg>
         <span>{children}</span>
       </a>
     </li>
   );
 }
 
-function MqttItem() {
-  const { answer } = usePolled<MqttMappings>("/mqtt/mappings", PROTOCOL_POLL_MS);
-  if (!answer?.version && !answer?.defaultPartitions && route.value.segments[0] !== "mqtt") return null;
-  return (
-    <Item href="/mqtt" icon="mqtt">
-      MQTT
-    </Item>
-  );
-}
-
 export function Navigation() {
   const { answer } = cluster.value;
-  const hasAmqp = usePolled<AmqpAnswer>("/amqp", PROTOCOL_POLL_MS).answer?.vhosts.some(isInUse) === true;
+  const protocols = useContext(Protocols);
   const critical = answer?.problems.some(({ severity }) => severity === "critical");
   return (
     <nav class="navigation" aria-label="Console">
@@ -71,7 +55,7 @@ export function Navigation() {
           Quire
         </a>
         <ul>
-          <Item href="/" icon="overview">
+          <Item href="/" icon={ICONS.overview}>
             Overview
             {answer !== undefined && answer.problemCount > 0 && (
               <span class={`badge ${critical ? "bad" : "warning"}`}>
@@ -80,44 +64,39 @@ export function Navigation() {
               </span>
             )}
           </Item>
-          <Item href="/topics" icon="topics">
+          <Item href="/topics" icon={ICONS.topics}>
             Topics
           </Item>
-          <Item href="/groups" icon="groups">
+          <Item href="/groups" icon={ICONS.groups}>
             Groups
           </Item>
-          <Item href="/queues" icon="queues">
+          <Item href="/queues" icon={ICONS.queues}>
             Queues
           </Item>
-          {(hasAmqp || route.value.segments[0] === "amqp") && (
-            <Item href="/amqp" icon="amqp">
-              AMQP
-            </Item>
-          )}
+          {protocols.map(({ NavigationItem }) => NavigationItem && <NavigationItem />)}
           {!lacks(DESCRIBE_CLUSTER) && (
             <>
-              <MqttItem />
-              <Item href="/transactions" icon="transactions">
+              <Item href="/transactions" icon={ICONS.transactions}>
                 Transactions
               </Item>
-              <Item href="/connections" icon="connections">
+              <Item href="/connections" icon={ICONS.connections}>
                 Connections
               </Item>
-              <Item href="/brokers" icon="brokers">
+              <Item href="/brokers" icon={ICONS.brokers}>
                 Brokers
               </Item>
             </>
           )}
           {!lacks(onSchemas("read")) && (
-            <Item href="/schemas" icon="schemas">
+            <Item href="/schemas" icon={ICONS.schemas}>
               Schemas
             </Item>
           )}
-          <Item href="/access" icon="access">
+          <Item href="/access" icon={ICONS.access}>
             Access
           </Item>
           {answer?.playground === true && (
-            <Item href="/playground" icon="playground">
+            <Item href="/playground" icon={ICONS.playground}>
               Playground
             </Item>
           )}

@@ -40,7 +40,6 @@ export function changeQuery(changes: Readonly<Record<string, string | undefined>
 export const links = {
   topic: (topic: string): string => pathOf("topics", topic),
   records: (topic: string): string => pathOf("topics", topic, "records"),
-  halfMessages: (topic: string): string => pathOf("topics", topic, "half-messages"),
   record: (topic: string, partition: number, offset: number): string =>
     withQuery(pathOf("topics", topic, "records"), { partition, from: `offset:${offset}`, open: `${partition}:${offset}` }),
   /** The name of a Kafka group is a parameter, because it can be `..` or empty. */
@@ -52,8 +51,6 @@ export const links = {
     withQuery(pathOf("queues", topic, group, "job"), typeof job === "string" ? { id: job } : { partition: job.partition, offset: job.offset }),
   schema: (subject: string, version?: number): string => withQuery("/schemas", { subject, version }),
   broker: (nodeId: number): string => withQuery("/brokers", { broker: nodeId }),
-  /** These texts are parameters, because they can contain slashes. */
-  mqtt: (kind: "client" | "group" | "message", text: string): string => withQuery("/mqtt", { [kind]: text }),
 };
 
 /** Opens links to pages of the console without loading the document again. */

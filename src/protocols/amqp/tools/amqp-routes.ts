@@ -1,9 +1,9 @@
 import { QuireError } from "../../../client/index.js";
 import { Fields } from "../../../console/api/fields.js";
-import type { AmqpAnswer } from "../../../console/api/messages.js";
 import { PAGE_FIELDS, pageOf } from "../../../console/api/read-routes.js";
 import type { Route } from "../../../console/api/routes.js";
 import { AMQP_KINDS } from "../model/descriptions.js";
+import type { AmqpAnswer } from "../web/amqp-answers.js";
 
 /** The requests that list the AMQP objects. Names are parameters, because they can contain slashes. */
 export const amqpRoutes: readonly Route[] = [

@@ -1,5 +1,4 @@
 import type { AmqpObjects } from "../../../client/index.js";
-import type { AmqpAnswer } from "../../../console/api/messages.js";
 import { formatCount, formatRate, plural } from "../../../console/web/model/format.js";
 import { Choice } from "../../../console/web/parts/choice.js";
 import { Page } from "../../../console/web/parts/page.js";
@@ -10,6 +9,7 @@ import { Text } from "../../../console/web/parts/text.js";
 import { usePolled } from "../../../console/web/shell/polled.js";
 import { withQuery } from "../../../console/web/shell/requests.js";
 import { links, navigate, route } from "../../../console/web/shell/route.js";
+import type { AmqpAnswer } from "./amqp-answers.js";
 import { exchangeFeatures, exchangeName, isInUse, pairsText, queueKind } from "./amqp-model.js";
 
 const POLL_MS = 5_000;

@@ -4,11 +4,12 @@ import type { MqttMessage } from "../../../client/index.js";
 import { HttpError } from "../../../console/api/api-error.js";
 import { dataOf, LIST_PREVIEW_BYTES, WHOLE_PREVIEW_BYTES } from "../../../console/api/data.js";
 import { Fields } from "../../../console/api/fields.js";
-import type { CountAnswer, MqttClientAnswer, MqttRetainedAnswer, ShownMqttMessage } from "../../../console/api/messages.js";
+import type { CountAnswer } from "../../../console/api/messages.js";
 import { PAGE_FIELDS, pageOf } from "../../../console/api/read-routes.js";
 import { sendDownload } from "../../../console/api/record-routes.js";
 import { changeRoute, type Route } from "../../../console/api/routes.js";
 import { MQTT_ORDERS, MQTT_STATES } from "../model/descriptions.js";
+import type { MqttClientAnswer, MqttRetainedAnswer, ShownMqttMessage } from "../web/mqtt-answers.js";
 
 const parameter = (query: URLSearchParams, name: string): string => Fields.ofQuery(query, [name]).requiredText(name);
 const listOf = (fields: Fields) => ({ ...pageOf(fields), order: fields.oneOf("order", MQTT_ORDERS) });

@@ -1,7 +1,8 @@
 /** The pages of one MQTT session, shared group and retained message. */
+
 import type { ComponentChildren } from "preact";
 import type { MqttCounts, MqttSharedGroupDetail, MqttSubscription } from "../../../client/index.js";
-import type { CountAnswer, MqttClientAnswer, ShownMqttMessage } from "../../../console/api/messages.js";
+import type { CountAnswer } from "../../../console/api/messages.js";
 import { formatCount, formatDuration, formatTime, plural } from "../../../console/web/model/format.js";
 import { isWhole, ValueView } from "../../../console/web/pages/value-view.js";
 import { confirmChange } from "../../../console/web/parts/confirm.js";
@@ -17,7 +18,8 @@ import { usePolled } from "../../../console/web/shell/polled.js";
 import { zone } from "../../../console/web/shell/preferences.js";
 import { post, withQuery } from "../../../console/web/shell/requests.js";
 import { onCluster } from "../../../console/web/shell/rights.js";
-import { links } from "../../../console/web/shell/route.js";
+import type { MqttClientAnswer, ShownMqttMessage } from "./mqtt-answers.js";
+import { mqttLink } from "./mqtt-link.js";
 import {
   DELETE_RETAINED_EFFECT,
   DELETE_SESSION_EFFECT,
@@ -44,7 +46,7 @@ const SUBSCRIPTION_COLUMNS: readonly Column<MqttSubscription>[] = [
     title: "Filter",
     cell: ({ filter }) =>
       filter.startsWith("$share/") ? (
-        <a href={links.mqtt("group", filter)}>
+        <a href={mqttLink("group", filter)}>
           <Text>{filter}</Text>
         </a>
       ) : (
@@ -165,7 +167,7 @@ export function SharedGroupPage({ filter }: { readonly filter: string }) {
               columns={MEMBER_COLUMNS}
               rows={clients}
               keyOf={({ clientId }) => clientId}
-              href={({ clientId }) => links.mqtt("client", clientId)}
+              href={({ clientId }) => mqttLink("client", clientId)}
             />
             {clients.length < members && <p class="muted">And {plural(members - clients.length, "other member")}.</p>}
           </>

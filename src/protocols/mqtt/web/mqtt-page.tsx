@@ -12,10 +12,11 @@ import { Text } from "../../../console/web/parts/text.js";
 import { cluster, measuredMs } from "../../../console/web/shell/cluster.js";
 import { usePolled } from "../../../console/web/shell/polled.js";
 import { withQuery } from "../../../console/web/shell/requests.js";
-import { changeQuery, links, navigate, route } from "../../../console/web/shell/route.js";
+import { changeQuery, navigate, route } from "../../../console/web/shell/route.js";
 import { explainDrop } from "../model/losses.js";
 import { DEFAULT_MQTT_TOPIC } from "../model/mapping.js";
 import { ClientPage, count, MessagePage, POLL_MS, SharedGroupPage } from "./mqtt-details.js";
+import { mqttLink } from "./mqtt-link.js";
 import { Mappings } from "./mqtt-mappings.js";
 import { expiryText, gapTexts, sinceText, stateText } from "./mqtt-model.js";
 import { Retained } from "./mqtt-retained.js";
@@ -131,7 +132,7 @@ function Lists(summary: MqttSummary) {
           searched="client id or user"
           columns={CLIENT_COLUMNS}
           keyOf={({ clientId }) => clientId}
-          href={({ clientId }) => links.mqtt("client", clientId)}
+          href={({ clientId }) => mqttLink("client", clientId)}
           empty={<p class="empty">No sessions found.</p>}
         />
       )}
@@ -142,7 +143,7 @@ function Lists(summary: MqttSummary) {
           thing="shared group"
           columns={GROUP_COLUMNS}
           keyOf={({ filter }) => filter}
-          href={({ filter }) => links.mqtt("group", filter)}
+          href={({ filter }) => mqttLink("group", filter)}
           empty={<p class="empty">No shared groups found.</p>}
         />
       )}

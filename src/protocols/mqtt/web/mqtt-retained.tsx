@@ -1,5 +1,4 @@
 import { useSignal } from "@preact/signals";
-import type { MqttRetainedAnswer, ShownMqttMessage } from "../../../console/api/messages.js";
 import { formatBytes } from "../../../console/web/model/format.js";
 import { Preview } from "../../../console/web/pages/preview.js";
 import { Filter } from "../../../console/web/parts/filter.js";
@@ -10,8 +9,10 @@ import { Text } from "../../../console/web/parts/text.js";
 import { TokenPages } from "../../../console/web/parts/token-pages.js";
 import { usePolled } from "../../../console/web/shell/polled.js";
 import { withQuery } from "../../../console/web/shell/requests.js";
-import { changeQuery, links, route } from "../../../console/web/shell/route.js";
+import { changeQuery, route } from "../../../console/web/shell/route.js";
+import type { MqttRetainedAnswer, ShownMqttMessage } from "./mqtt-answers.js";
 import { POLL_MS } from "./mqtt-details.js";
+import { mqttLink } from "./mqtt-link.js";
 import { HIDDEN_PAYLOAD } from "./mqtt-model.js";
 
 const COLUMNS: readonly Column<ShownMqttMessage>[] = [
@@ -54,7 +55,7 @@ function Pages({ filter }: { readonly filter: string }) {
       {({ items, next }) => (
         <>
           {items.length > 0 && (
-            <Table label="Retained messages" columns={COLUMNS} rows={items} keyOf={({ name }) => name} href={({ name }) => links.mqtt("message", name)} />
+            <Table label="Retained messages" columns={COLUMNS} rows={items} keyOf={({ name }) => name} href={({ name }) => mqttLink("message", name)} />
           )}
           {items.length === 0 && <p class="empty">No retained messages found{(next ?? after) !== undefined && " on this page"}.</p>}
           <TokenPages tokens={tokens} next={next} />

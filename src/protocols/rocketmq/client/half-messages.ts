@@ -1,4 +1,5 @@
 import type { CallLimits, Calls } from "../../../client/connection/calls.js";
+import type { ClientOptions } from "../../../client/options/connect-options.js";
 import { checkNames } from "../../../client/options/option-checks.js";
 import { transactionService } from "../../../wire/services.js";
 
@@ -56,7 +57,7 @@ export class HalfMessages {
   readonly #adminTimeoutMs: number;
 
   /** @internal */
-  constructor(calls: Calls, adminTimeoutMs: number) {
+  constructor(calls: Calls, { adminTimeoutMs }: ClientOptions) {
     this.#calls = calls;
     this.#adminTimeoutMs = adminTimeoutMs;
   }

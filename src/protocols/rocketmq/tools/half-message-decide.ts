@@ -3,7 +3,7 @@ import { connectionOptions, withQuire } from "../../../cli/options/connection.js
 import { jsonOption, yesOption } from "../../../cli/options/shared-options.js";
 import { jsonText, plural, print } from "../../../cli/output/print.js";
 import { isConfirmed } from "../../../cli/output/prompt.js";
-import { HALF_DECISIONS } from "../../../console/web/model/transactions.js";
+import { HALF_DECISIONS } from "../web/rocketmq-answers.js";
 
 const decideCommand = (verb: keyof typeof HALF_DECISIONS, summary: string) =>
   command({

@@ -8,7 +8,8 @@ import { connectionOptions } from "../../../cli/options/connection.js";
 import { jsonOption } from "../../../cli/options/shared-options.js";
 import { table } from "../../../cli/output/print.js";
 import type { HalfMessage, HalfMessageCounts, Quire } from "../../../client/index.js";
-import { type ShownHalfMessage, shownHalfMessage, unreportedText } from "../../../console/web/model/transactions.js";
+import { unreportedText } from "../../../console/web/model/transactions.js";
+import { type ShownHalfMessage, shownHalfMessage } from "../web/rocketmq-answers.js";
 
 const PAGE_SIZE = 500;
 const LISTED_MAX = 10_000;

@@ -1,8 +1,7 @@
 import { useSignal } from "@preact/signals";
 import type { HalfMessageCounts } from "../../../client/index.js";
-import type { HalfMessagesAnswer } from "../../../console/api/messages.js";
 import { formatBytes, formatCount, formatDuration } from "../../../console/web/model/format.js";
-import { HALF_DECISIONS, type ShownHalfMessage, unreportedText } from "../../../console/web/model/transactions.js";
+import { unreportedText } from "../../../console/web/model/transactions.js";
 import { Choice } from "../../../console/web/parts/choice.js";
 import { confirmChange } from "../../../console/web/parts/confirm.js";
 import { FromNow } from "../../../console/web/parts/from-now.js";
@@ -15,6 +14,10 @@ import { usePolled } from "../../../console/web/shell/polled.js";
 import { pathOf, post, withQuery } from "../../../console/web/shell/requests.js";
 import { mayChange, onTopic } from "../../../console/web/shell/rights.js";
 import { changeQuery, links, route } from "../../../console/web/shell/route.js";
+import type { HalfMessagesAnswer } from "./rocketmq-answers.js";
+import { HALF_DECISIONS, type ShownHalfMessage } from "./rocketmq-answers.js";
+
+export const halfMessagesLink = (topic: string): string => pathOf("topics", topic, "half-messages");
 
 const POLL_MS = 2_000;
 /** The dialog of a decision shows the whole preview. */
@@ -41,7 +44,7 @@ export function HalfMessageTopics() {
         columns={COUNT_COLUMNS}
         rows={answer.topics}
         keyOf={({ topic }) => topic}
-        href={({ topic }) => links.halfMessages(topic)}
+        href={({ topic }) => halfMessagesLink(topic)}
       />
       {unreported !== undefined && <p class="muted more">{unreported}</p>}
     </section>
@@ -78,7 +81,7 @@ const COLUMNS: readonly Column<ShownHalfMessage>[] = [
 
 function Pages({ topic, state }: { readonly topic: string; readonly state: string }) {
   const tokens = useSignal<readonly string[]>([]);
-  const polled = usePolled<HalfMessagesAnswer>(withQuery(links.halfMessages(topic), { state, after: tokens.value.at(-1) }), POLL_MS);
+  const polled = usePolled<HalfMessagesAnswer>(withQuery(halfMessagesLink(topic), { state, after: tokens.value.at(-1) }), POLL_MS);
   const actions: Column<ShownHalfMessage> = {
     title: "Actions",
     cell: (message) => (

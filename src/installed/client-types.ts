@@ -1,0 +1,4 @@
+/** The types that the package exports for its protocols. */
+export type * from "../protocols/amqp/client/public-types.js";
+export type * from "../protocols/mqtt/client/public-types.js";
+export type * from "../protocols/rocketmq/client/public-types.js";

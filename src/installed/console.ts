@@ -1,0 +1,12 @@
+import type { Route } from "../console/api/routes.js";
+import { amqpRoutes } from "../protocols/amqp/tools/amqp-routes.js";
+import { mqttRoutes } from "../protocols/mqtt/tools/mqtt-routes.js";
+import { rocketmqRoutes } from "../protocols/rocketmq/tools/rocketmq-routes.js";
+
+/** The requests of the protocols' pages in the console. */
+export const protocolRoutes: readonly Route[] = [
+  // No two routes match the same request, so the order does not matter.
+  ...amqpRoutes,
+  ...mqttRoutes,
+  ...rocketmqRoutes,
+];

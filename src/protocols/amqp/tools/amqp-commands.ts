@@ -1,0 +1,24 @@
+/** The commands of AMQP. Every run of `quire` loads this table, so it imports its commands only when they are needed. */
+import type { CommandModule } from "yargs";
+import { commandGroup } from "../../../cli/command-line/command.js";
+import { type Commands, lazyGroup } from "../../../cli/command-line/command-table.js";
+import type { AmqpKind } from "../model/descriptions.js";
+
+const amqpGroup = (kind: AmqpKind, summary: string) => async (): Promise<CommandModule> => {
+  const [{ amqpListCommands }, { amqpChangeCommands }] = await Promise.all([import("./commands/amqp-list.js"), import("./commands/amqp-change.js")]);
+  return commandGroup(`amqp ${kind}`, summary, [amqpListCommands[kind], ...amqpChangeCommands[kind]]);
+};
+
+const commands: Commands = {
+  import: async () => (await import("./commands/amqp-import.js")).amqpImportCommand,
+  export: async () => (await import("./commands/amqp-export.js")).amqpExportCommand,
+  vhost: amqpGroup("vhost", "List, create and delete virtual hosts"),
+  queue: amqpGroup("queue", "List, create, purge and delete queues"),
+  exchange: amqpGroup("exchange", "List, create and delete exchanges"),
+  binding: amqpGroup("binding", "List, create and delete bindings"),
+  policy: amqpGroup("policy", "List, set and delete policies"),
+};
+
+export const amqpCommands: Commands = {
+  amqp: lazyGroup("amqp", "Import RabbitMQ's definitions; show and change exchanges and queues", commands),
+};
