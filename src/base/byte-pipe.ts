@@ -16,3 +16,6 @@ export interface BytePipeEvents {
 
 /** Opens a pipe, or starts to read one that another broker has opened. Never throws, and calls no event before it returns. */
 export type OpenBytePipe = (events: BytePipeEvents) => BytePipe;
+
+/** The methods of `PeerService` that carry pipes. */
+export type PipeRpc = "Relay" | "MqttPipe";

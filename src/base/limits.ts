@@ -367,3 +367,10 @@ export const backupLimits = {
   /** The unfinished jobs of a restored group before its last finished one. Every 32,768 of them take memory. */
   unfinishedMax: 2 ** 32,
 } as const;
+
+/** The streams of JSON values between brokers. */
+export const lineLimits = {
+  heartbeatMs: 1_000,
+  /** A pipe between two brokers is closed after this many heartbeats without a byte. */
+  silentHeartbeats: 4,
+} as const;

@@ -185,6 +185,7 @@ export class BrokerNode {
       () => dataPlane.close(),
       async () => void (await Promise.all([clientServer.stop(STREAM_GRACE_MS), this.#listeners.stop(STREAM_GRACE_MS)])),
       ...this.parts.protocols.all.map((protocol) => () => protocol.stop?.()),
+      () => this.parts.routing.peers.close(),
       () => this.parts.routing.writer.close(),
       () => peerStreams.close(),
       () => tunnelStreams.close(),

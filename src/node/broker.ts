@@ -152,8 +152,7 @@ const partsForPeers = (node: () => BrokerNode | undefined): Omit<PeerHandlersOpt
   isMember: (id) => node()?.parts.view.broker(nodeId(id)) !== undefined,
   completeness: () => node()?.parts.controlPlane.completeness,
   moves: () => node()?.parts.controlPlane.moveReporter,
-  relay: () => node()?.parts.routing.amqp.temporary,
-  mqttLines: () => node()?.parts.routing.mqtt.lines,
+  pipeServer: (rpc) => node()?.parts.routing.peers.pipeServer(rpc),
   statistics: () => node()?.parts.statistics.forPeers,
 });
 

@@ -41,7 +41,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
   const { view, controlPlane, dataPlane, coordinator } = parts;
   const { clock, random } = ports;
   const calls = new ForwardedCalls(peerClient, view, metrics);
-  return createRouting(
+  const routing: Routing = createRouting(
     {
       view,
       admin: controlPlane.controller,
@@ -58,7 +58,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
       clock,
       time: disk.time,
       administrators: config.auth.administrators,
-      relay: { pipeTo: (broker) => dialledPipe(parts.relayStreams, broker, "Relay"), electionTimeoutMs: config.timing.electionTimeoutMs },
+      relay: { pipeTo: (broker) => dialRelay(broker), electionTimeoutMs: config.timing.electionTimeoutMs },
       mqttBroker: {
         strictMessages: mqttConfig(config).strictMessages,
         emojiNames: mqttConfig(config).emojiNames,
@@ -67,7 +67,6 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
         retained: dataPlane.services,
         logger: logger.child({ part: "mqtt" }),
         replicaOf: (id) => parts.replicas.get(id),
-        pipeTo: (broker) => dialledPipe(parts.relayStreams, broker, "MqttPipe"),
       },
       random,
       brokerMetrics: metrics,
@@ -78,6 +77,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
     },
     {
       connect: (broker, context) => new GrpcRemoteBroker(calls, broker, context),
+      dialPipe: (broker, rpc) => dialledPipe(parts.relayStreams, broker, rpc),
       remoteReads: new SubscribeRelay(parts.peerStreams),
       openWorkChannel: grpcWorkChannels(parts.peerStreams),
       leaderWaitMsMax: LEADER_WAIT_MS_MAX,
@@ -90,4 +90,6 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
       },
     },
   );
+  const dialRelay = routing.peers.pipe("Relay", (pipe) => routing.amqp.temporary.accept(pipe));
+  return routing;
 }

@@ -19,6 +19,7 @@ import { dial } from "../../src/wire/channel/grpc-channel.js";
 import { createServer } from "../../src/wire/server/grpc-server.js";
 import type { FakeReplica } from "../support/fake-replica.js";
 import { createLocalBroker, type LocalBrokerOptions } from "../support/local-broker.js";
+import { noPipes } from "../support/local-peers.js";
 import { localWrites } from "../support/local-writes.js";
 import { MemoryMetrics } from "../support/memory-metrics.js";
 import { noWorkChannel } from "../support/no-queues.js";
@@ -85,6 +86,7 @@ export async function startEdge(
   const connect: ConnectBroker = (to, call) => new GrpcRemoteBroker(calls, to, call);
   const routing = createRouting(broker, {
     connect,
+    dialPipe: noPipes,
     remoteReads: noRemoteReads,
     leaderWaitMsMax,
     forwardedBytesMax: 8 * MIB,

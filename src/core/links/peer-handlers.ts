@@ -1,5 +1,5 @@
 import type * as grpc from "@grpc/grpc-js";
-import type { OpenBytePipe } from "../../base/byte-pipe.js";
+import type { OpenBytePipe, PipeRpc } from "../../base/byte-pipe.js";
 import { QuireError, toQuireError } from "../../base/errors.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import type { BrokerReport, PartitionReport, PartitionsQuery } from "../../server/statistics/broker-report.js";
@@ -37,9 +37,7 @@ export interface OwnStatistics {
   history(query: HistoryQuery): readonly SubjectValues[];
 }
 
-interface PipeServer {
-  accept(pipe: OpenBytePipe): void;
-}
+type PipeServer = (pipe: OpenBytePipe) => void;
 
 /** The components that answer other brokers. Each function returns undefined until this broker belongs to a cluster. */
 export interface PeerHandlersOptions {
@@ -55,8 +53,7 @@ export interface PeerHandlersOptions {
   readonly completeness: () => { report(ids: readonly ReplicaSetId[]): CompletenessReport } | undefined;
   readonly moves: () => Pick<MoveReporter, "report"> | undefined;
   readonly statistics: () => OwnStatistics | undefined;
-  readonly relay?: () => PipeServer | undefined;
-  readonly mqttLines?: () => PipeServer | undefined;
+  readonly pipeServer?: (rpc: PipeRpc) => PipeServer | undefined;
   readonly peers: Pick<GrpcFormationPeers, "forwardRegister">;
 }
 
@@ -105,14 +102,14 @@ export function createPeerHandlers(options: PeerHandlersOptions): Handlers<PeerS
     ReportStatistics: (_call, done) => answer(done, () => statisticsOf(options).report()),
     ReportPartitions: (call, done) => answer(done, async () => ({ partitions: statisticsOf(options).partitions(call.request) })),
     ReportHistory: (call, done) => answer(done, async () => ({ subjects: statisticsOf(options).history(call.request) })),
-    Relay: (call) => servePipe(call, options.relay?.()),
-    MqttPipe: (call) => servePipe(call, options.mqttLines?.()),
+    Relay: (call) => servePipe(call, options.pipeServer?.("Relay")),
+    MqttPipe: (call) => servePipe(call, options.pipeServer?.("MqttPipe")),
   };
 }
 
 function servePipe(call: Parameters<typeof acceptedPipe>[0], server: PipeServer | undefined): void {
   if (server === undefined) call.emit("error", toServiceError(notInCluster()));
-  else server.accept(acceptedPipe(call));
+  else server(acceptedPipe(call));
 }
 
 function answer<Response>(done: grpc.sendUnaryData<Response>, work: () => Promise<Response>): void {

@@ -1,6 +1,6 @@
-/** Carries pipes of bytes as streams: `Relay` for temporary AMQP queues, and `MqttPipe`. */
+/** Carries pipes of bytes as gRPC streams. */
 import type { ServerDuplexStream } from "@grpc/grpc-js";
-import type { OpenBytePipe } from "../../base/byte-pipe.js";
+import type { OpenBytePipe, PipeRpc } from "../../base/byte-pipe.js";
 import { QuireError } from "../../base/errors.js";
 import type { BrokerStreams } from "../../wire/broker-streams.js";
 import type { BrokerInfo } from "../cluster/view.js";
@@ -10,7 +10,7 @@ const pipeEnded = (): QuireError => new QuireError("BROKER_UNREACHABLE", "the ot
 
 /** Both directions carry large messages, so `streams` needs a small window (src/wire/README.md, "One direction"). */
 export const dialledPipe =
-  (streams: Pick<BrokerStreams<BrokerInfo>, "open">, to: BrokerInfo, method: "Relay" | "MqttPipe"): OpenBytePipe =>
+  (streams: Pick<BrokerStreams<BrokerInfo>, "open">, to: BrokerInfo, method: PipeRpc): OpenBytePipe =>
   (events) => {
     const stream = streams.open(to, peerService[method], { receive: ({ data }) => events.receive(data), ended: (error) => events.ended(error ?? pipeEnded()) });
     return { send: (data, sent) => stream.send({ data }, sent), close: () => stream.cancel() };

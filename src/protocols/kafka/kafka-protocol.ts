@@ -3,15 +3,18 @@ import type { Listener, ListenerParts } from "../../server/listener/listener.js"
 import type { Host, Protocol } from "../protocol.js";
 import { kafkaConfig } from "./model/kafka-settings.js";
 import { askLags } from "./service/ask-lags.js";
+import { defineKafkaCalls } from "./service/group-requests.js";
 import { deleteKafkaGroup, describeKafkaGroup, listKafkaGroups, resetKafkaOffsets } from "./service/kafka-group-admin.js";
 import { KafkaGroupLags } from "./service/kafka-group-lags.js";
 import { addKafkaLagGauges } from "./service/kafka-lag-gauges.js";
+import type { KafkaRouting } from "./service/kafka-routing.js";
 import { LocalKafkaGroups } from "./state/groups/local-kafka-groups.js";
 
 export const kafkaProtocol: Protocol = {
   name: "kafka",
   start(host) {
-    const { config, routing, statistics, metrics } = host;
+    const { config, statistics, metrics } = host;
+    const routing: KafkaRouting = { ...host.routing, kafkaCalls: defineKafkaCalls(host.routing) };
     const { dataPlane, view, clock } = routing;
     const { initialRebalanceDelayMs, sessionTimeoutMs } = kafkaConfig(config);
     const settings = { initialRebalanceDelayMs, sessionTimeoutMs, offsetsRetentionMs: config.groups.expireMs };
@@ -20,7 +23,7 @@ export const kafkaProtocol: Protocol = {
     // Reading the broker's report starts the next measurement.
     addKafkaLagGauges(metrics, () => statistics.own.latest() && lags.latest, clock);
     return {
-      listen: (parts) => listen(host, parts),
+      listen: (parts) => listen(host, routing, parts),
       kafkaGroups: {
         list: (...call) => listKafkaGroups(routing, ...call),
         describe: (...call) => describeKafkaGroup(routing, ...call),
@@ -32,10 +35,11 @@ export const kafkaProtocol: Protocol = {
   },
 };
 
-async function listen({ config, topicDefaults, replicas, statistics }: Host, parts: ListenerParts): Promise<Listener> {
+async function listen({ config, topicDefaults, replicas, statistics }: Host, routing: KafkaRouting, parts: ListenerParts): Promise<Listener> {
   const { KafkaListener } = await import("./listener/server/listener.js");
   return new KafkaListener({
     ...parts,
+    routing,
     statistics: statistics.cluster,
     settings: {
       recordBytesMax: config.produce.recordBytesMax,

@@ -15,7 +15,6 @@ import type { RelayOptions } from "../../protocols/amqp/service/temporary/tempor
 import type { ConfirmNeeds } from "../../protocols/amqp/service/topology-port.js";
 import { amqpAdmin } from "../../protocols/amqp/state/amqp-admin.js";
 import type { AmqpAdmin } from "../../protocols/amqp/state/amqp-info.js";
-import { defineKafkaCalls, type KafkaCalls } from "../../protocols/kafka/service/group-requests.js";
 import type { MqttBroker } from "../../protocols/mqtt/service/mqtt-broker.js";
 import { MqttParts } from "../../protocols/mqtt/service/mqtt-parts.js";
 import { defineHalfCalls, type HalfCalls } from "../../protocols/rocketmq/service/half-requests.js";
@@ -27,7 +26,7 @@ import { AccessCatchUp } from "./access-catch-up.js";
 import { Forwarder } from "./forwarder.js";
 import { type ControllerCalls, defineControllerCalls } from "./operations/controller-calls.js";
 import type { OperationsAdmin } from "./operations/operations-admin.js";
-import { Peers } from "./peers/peers.js";
+import { type DialPipe, Peers } from "./peers/peers.js";
 import { ProducerIds } from "./producer-ids.js";
 import { defineQueueCalls, type QueueCalls } from "./queues/queue-calls.js";
 import type { ConnectBroker } from "./remote-broker.js";
@@ -85,7 +84,6 @@ export interface Routing extends LocalBroker {
   readonly controllerCalls: ControllerCalls;
   readonly queueCalls: QueueCalls;
   readonly transactionCalls: TransactionCalls;
-  readonly kafkaCalls: KafkaCalls;
   readonly halfCalls: HalfCalls;
   readonly liveProducers: LiveProducers;
   readonly feeds: Feeds;
@@ -100,6 +98,7 @@ export interface Routing extends LocalBroker {
 
 export interface RoutingOptions {
   readonly connect: ConnectBroker;
+  readonly dialPipe: DialPipe;
   readonly remoteReads: RemoteReads;
   /** The maximum time that a request waits for a leader. It waits less if its deadline is earlier. */
   readonly leaderWaitMsMax: number;
@@ -110,7 +109,7 @@ export interface RoutingOptions {
 
 export function createRouting(
   broker: LocalBroker,
-  { connect, remoteReads, leaderWaitMsMax, forwardedBytesMax, writes, openWorkChannel }: RoutingOptions,
+  { connect, dialPipe, remoteReads, leaderWaitMsMax, forwardedBytesMax, writes, openWorkChannel }: RoutingOptions,
 ): Routing {
   const { view, admin, dataPlane, groups, groupsAdmin, coordinator, queues, queuesAdmin, transactions, accessAdmin, clock, time, random } = broker;
   const topicLookup = new TopicLookup({ view, clock, connect });
@@ -157,7 +156,7 @@ export function createRouting(
     topicLookup,
     accessCatchUp: new AccessCatchUp({ view, clock, accessAdmin, forwarder }),
     forwarder,
-    peers: new Peers({ view, forwarder }),
+    peers: new Peers({ view, clock, forwarder, dialPipe }),
     get controllerCalls() {
       return controllerCalls;
     },
@@ -166,9 +165,6 @@ export function createRouting(
     },
     get transactionCalls() {
       return transactionCalls;
-    },
-    get kafkaCalls() {
-      return kafkaCalls;
     },
     get halfCalls() {
       return halfCalls;
@@ -181,7 +177,6 @@ export function createRouting(
   const controllerCalls = defineControllerCalls(routing);
   const queueCalls = defineQueueCalls(routing);
   const transactionCalls = defineTransactionCalls(routing);
-  const kafkaCalls = defineKafkaCalls(routing);
   const halfCalls = defineHalfCalls(routing);
   const producerIds = new ProducerIds(routing);
   const amqp = createAmqpParts(routing, producerIds);

@@ -19,6 +19,7 @@ import type { RemoteBroker } from "../../../src/server/routing/remote-broker.js"
 import { createRouting, type Routing } from "../../../src/server/routing/routing.js";
 import { createTopic, deleteTopic, transferLeader, trim, updateTopic } from "../../../src/server/routing/topics.js";
 import { createLocalBroker } from "../../support/local-broker.js";
+import { noPipes } from "../../support/local-peers.js";
 import { localWrites } from "../../support/local-writes.js";
 import { noWorkChannel } from "../../support/no-queues.js";
 import { noRemoteReads } from "../../support/no-remote-reads.js";
@@ -79,6 +80,7 @@ export function linkBrokers(context: TestContext) {
     const broker = createLocalBroker(context, { nodeId });
     const routing = createRouting(broker, {
       connect,
+      dialPipe: noPipes,
       remoteReads: noRemoteReads,
       leaderWaitMsMax: 200,
       forwardedBytesMax: MIB,

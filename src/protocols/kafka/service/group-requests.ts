@@ -77,14 +77,18 @@ export const defineKafkaCalls = (routing: Routing): KafkaCalls => ({
 
 /** Returns one outcome for each request, in the same order. */
 export function askEach<Kind extends keyof Answers>(
-  { kafkaCalls }: Routing,
+  { kafkaCalls }: { readonly kafkaCalls: KafkaCalls },
   requests: readonly Asked<Kind>[],
   context: CallContext,
 ): Promise<(Answers[Kind] | QuireError)[]> {
   return kafkaCalls.groups.each(requests, context) as Promise<(Answers[Kind] | QuireError)[]>;
 }
 
-export async function ask<Kind extends keyof Answers>(routing: Routing, request: Asked<Kind>, context: CallContext): Promise<Answers[Kind]> {
+export async function ask<Kind extends keyof Answers>(
+  routing: { readonly kafkaCalls: KafkaCalls },
+  request: Asked<Kind>,
+  context: CallContext,
+): Promise<Answers[Kind]> {
   const [outcome] = await askEach<Kind>(routing, [request], context);
   if (outcome instanceof QuireError) throw outcome;
   return outcome as Answers[Kind];

@@ -11,13 +11,13 @@ import type { GroupSelection } from "../../../server/routing/list-groups.js";
 import { listOffsets } from "../../../server/routing/list-offsets.js";
 import { catchUpWithTopic } from "../../../server/routing/newest-topic.js";
 import type { OffsetReset, ResetResult } from "../../../server/routing/reset-offsets.js";
-import type { Routing } from "../../../server/routing/routing.js";
 import { kafkaCoordinatorOf } from "../state/groups/kafka-groups-port.js";
 import { ask, askEach } from "./group-requests.js";
+import type { KafkaRouting } from "./kafka-routing.js";
 import { kafkaGroupNotFound, type ListedGroups } from "./local-descriptions.js";
 
 /** Returns the first selected groups that the caller may see. If there are more, it returns at least one. */
-export async function listKafkaGroups(routing: Routing, { prefix, after: first, countMax }: GroupSelection, context: CallContext): Promise<ListedGroups> {
+export async function listKafkaGroups(routing: KafkaRouting, { prefix, after: first, countMax }: GroupSelection, context: CallContext): Promise<ListedGroups> {
   const partitions = routing.view.topic(KAFKA_GROUPS_TOPIC)?.assignments ?? [];
   for (let after = first; ; ) {
     const requests = partitions.map(({ partition }) => ({ kind: "list", topic: KAFKA_GROUPS_TOPIC, partition, prefix, after }) as const);
@@ -42,7 +42,7 @@ function merge(outcomes: readonly (ListedGroups | QuireError)[]): ListedGroups {
   return { groups: groups.filter(({ name }) => end === undefined || name <= end).sort((a, b) => (a.name < b.name ? -1 : 1)), hasMore: end !== undefined };
 }
 
-export async function describeKafkaGroup(routing: Routing, group: string, after: GroupPlace, context: CallContext): Promise<GroupDescription> {
+export async function describeKafkaGroup(routing: KafkaRouting, group: string, after: GroupPlace, context: CallContext): Promise<GroupDescription> {
   await checkAnyGroup(routing, group, context);
   const part = await ask<"describe">(routing, { kind: "describe", ...kafkaCoordinatorOf(group), group, after }, context);
   const isVisible = (topic: string): boolean => maySee(context, "topic", topic);
@@ -74,13 +74,13 @@ export async function describeKafkaGroup(routing: Routing, group: string, after:
 }
 
 /** @throws QuireError GROUP_NOT_FOUND, GROUP_NOT_EMPTY */
-export async function deleteKafkaGroup(routing: Routing, group: string, context: CallContext): Promise<void> {
+export async function deleteKafkaGroup(routing: KafkaRouting, group: string, context: CallContext): Promise<void> {
   await checkAnyGroup(routing, group, context);
   await ask<"delete">(routing, { kind: "delete", ...kafkaCoordinatorOf(group), group }, context);
 }
 
 /** Like `resetOffsets`. The offsets of all positions that were found are committed at once. */
-export async function resetKafkaOffsets(routing: Routing, reset: OffsetReset, context: CallContext): Promise<ResetResult[]> {
+export async function resetKafkaOffsets(routing: KafkaRouting, reset: OffsetReset, context: CallContext): Promise<ResetResult[]> {
   const { group, partitions, positionOf, validateOnly } = reset;
   const { featureLevel } = routing.view;
   if (featureLevel < KAFKA_LEVEL) {
@@ -105,7 +105,7 @@ export async function resetKafkaOffsets(routing: Routing, reset: OffsetReset, co
 }
 
 /** The topic of the coordinators exists only from feature level 7 on, so no older broker gets a request. */
-async function checkAnyGroup(routing: Routing, group: string, context: CallContext): Promise<void> {
+async function checkAnyGroup(routing: KafkaRouting, group: string, context: CallContext): Promise<void> {
   const exists = (): boolean => routing.view.topic(KAFKA_GROUPS_TOPIC) !== undefined;
   // The first group may just have created the topic.
   if (!exists()) await catchUpWithTopic(routing, KAFKA_GROUPS_TOPIC, context);

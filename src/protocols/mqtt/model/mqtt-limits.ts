@@ -1,6 +1,6 @@
 import { FILTER_LEVELS_MAX } from "../../../base/access/level-filters.js";
 import { assert } from "../../../base/assert.js";
-import { KIB, MIB } from "../../../base/limits.js";
+import { KIB, lineLimits, MIB } from "../../../base/limits.js";
 
 /** The limits of names, sessions and deliveries. Replicas apply those under `coordinator`, so a change of one needs a feature level. */
 export const mqttLimits = {
@@ -38,9 +38,6 @@ export const mqttLimits = {
   takeoverMs: 2_000,
   /** The time limit of a CONNECT, a SUBSCRIBE, and a request to a leader. */
   requestMs: 20_000,
-  heartbeatMs: 1_000,
-  /** A pipe between two brokers is closed after this many heartbeats without a byte. */
-  silentHeartbeats: 4,
 
   /** The unanswered messages of one connection, and of all connections, above which the broker stops reading. */
   publishingBytes: MIB,
@@ -54,5 +51,5 @@ export const mqttLimits = {
   queuedWhenShort: 100,
 } as const;
 
-assert(mqttLimits.heartbeatMs * mqttLimits.silentHeartbeats < mqttLimits.graceMs / 2, "a host can replace a silent pipe within the grace period");
+assert(lineLimits.heartbeatMs * lineLimits.silentHeartbeats < mqttLimits.graceMs / 2, "a host can replace a silent pipe within the grace period");
 assert(mqttLimits.takeoverMs < mqttLimits.requestMs, "a CONNECT outlasts its takeover");

@@ -1,10 +1,8 @@
-import type { OpenBytePipe } from "../../../base/byte-pipe.js";
 import type { ReplicaSetId } from "../../../base/ids.js";
 import type { Logger } from "../../../base/ports.js";
 import type { RecordCodec } from "../../../core/broker/formats/record-codec.js";
 import type { LeaderServices } from "../../../core/broker/leader-services.js";
 import type { ServedPartition, ServedPartitions } from "../../../core/broker/partition/served-partitions.js";
-import type { BrokerInfo } from "../../../core/cluster/view.js";
 
 /** The parts of a broker that only MQTT uses. */
 export interface MqttBroker {
@@ -17,5 +15,4 @@ export interface MqttBroker {
   readonly retained: LeaderServices;
   readonly logger: Logger;
   replicaOf(id: ReplicaSetId): ServedPartition["replica"] | undefined;
-  pipeTo(broker: BrokerInfo): OpenBytePipe;
 }

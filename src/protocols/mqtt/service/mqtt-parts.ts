@@ -1,4 +1,5 @@
 import { setMaxListeners } from "node:events";
+import { brokerStops } from "../../../server/routing/peers/lines.js";
 import type { ProducerIds } from "../../../server/routing/producer-ids.js";
 import { MqttOperator } from "./admin/mqtt-operator.js";
 import { SessionBackup } from "./backup/session-backup.js";
@@ -8,16 +9,14 @@ import { DroppedMessages } from "./dropped-messages.js";
 import { MessageCache } from "./feed/message-cache.js";
 import { SourceRanges } from "./feed/source-ranges.js";
 import { Host } from "./host/host.js";
+import { LineCalls } from "./line-calls.js";
 import { LocalMappings } from "./mappings/local-mappings.js";
 import type { Mappings } from "./mappings-port.js";
 import type { MqttRouting } from "./mqtt-routing.js";
-import { LineCalls } from "./pipes/line-calls.js";
-import { brokerStops, Lines } from "./pipes/lines.js";
 import { Retained } from "./retained/retained.js";
 
 /** The services of MQTT. Every broker has them, because any broker may lead a source or a coordinator. */
 export class MqttParts {
-  readonly lines: Lines;
   readonly calls: LineCalls;
   readonly controllerCalls: MqttControllerCalls;
   readonly dropped: DroppedMessages;
@@ -34,8 +33,7 @@ export class MqttParts {
 
   constructor(routing: MqttRouting, producerIds: ProducerIds) {
     setMaxListeners(0, this.stopped);
-    this.lines = new Lines(routing);
-    this.calls = new LineCalls(routing, this.lines, this.stopped);
+    this.calls = new LineCalls(routing, this.stopped);
     this.controllerCalls = defineMqttControllerCalls(routing);
     this.dropped = new DroppedMessages(routing);
     this.mappings = new LocalMappings(routing);
@@ -43,7 +41,7 @@ export class MqttParts {
     this.backup = new SessionBackup(routing, this.calls);
     this.ranges = new SourceRanges(routing, this.calls);
     this.cache = new MessageCache(routing);
-    this.coordinators = new Coordinators(routing, this.lines, this.calls);
+    this.coordinators = new Coordinators(routing, this.calls);
     this.sessions = new Host(routing);
     this.operator = new MqttOperator(routing, this.calls);
     this.producerIds = producerIds;
@@ -59,6 +57,5 @@ export class MqttParts {
     this.backup.close();
     this.coordinators.close();
     this.sessions.fanOut.close();
-    this.lines.close();
   }
 }

@@ -1,17 +1,25 @@
 import type { Permission } from "../../../base/access/access.js";
 import { assert } from "../../../base/assert.js";
+import type { OpenBytePipe, PipeRpc } from "../../../base/byte-pipe.js";
 import type { CallContext } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
+import type { Clock } from "../../../base/ports.js";
 import { metadataNotRead } from "../../../base/refusals.js";
-import type { ClusterView, TopicPartition } from "../../../core/cluster/view.js";
+import type { BrokerInfo, ClusterView, TopicPartition } from "../../../core/cluster/view.js";
 import type { Forwarder } from "../forwarder.js";
 import { mapSome } from "../map-some.js";
 import { fromOutcome, type Outcome, toOutcome, toRefusal } from "../peer-outcome.js";
 import type { RemoteBroker } from "../remote-broker.js";
+import { type Dial, Lines, type ServeLine } from "./lines.js";
 import type { Ask, AskBroker, AskPartitions, BrokerCall, PartitionCall, PeerCall, PeerMessage, PeerRpc } from "./peer-call.js";
 
+/** Opens a pipe of bytes to another broker. */
+export type DialPipe = (broker: BrokerInfo, rpc: PipeRpc) => OpenBytePipe;
+
 export interface PeersOptions {
-  readonly view: Pick<ClusterView, "self" | "ready" | "featureLevel">;
+  readonly view: ClusterView;
+  readonly clock: Clock;
+  readonly dialPipe: DialPipe;
   readonly forwarder: Pick<Forwarder, "run" | "runEach" | "runAt">;
 }
 
@@ -20,15 +28,19 @@ type Served<Request> = Pick<BrokerCall<Request, unknown>, "needs" | "queueId" | 
 type Named = Pick<BrokerCall<never, unknown>, "kind" | "rpc" | "featureLevel" | "notEnabled">;
 
 /**
- * Sends and answers the requests between brokers. Every broker defines every kind when it starts, because any broker may be in charge. Each `define` method
+ * Carries the requests and streams between brokers. Every broker defines every kind when it starts, because any broker may be in charge. Each `define` method
  * takes the row of a kind, and returns the function that sends it.
  */
 export class Peers {
   readonly #options: PeersOptions;
   readonly #rows = new Map<string, Served<unknown>>();
+  readonly #pipeServers = new Map<PipeRpc, (pipe: OpenBytePipe) => void>();
+  readonly #lines: Lines;
 
   constructor(options: PeersOptions) {
     this.#options = options;
+    // The RPC bears the name of its first user.
+    this.#lines = new Lines({ ...options, pipeTo: this.pipe("MqttPipe", (pipe) => this.#lines.accept(pipe)) });
   }
 
   define<Request extends object, Answer>(row: PeerCall<Request, Answer>): Ask<Request, Answer> {
@@ -84,6 +96,28 @@ export class Peers {
         return await forwarder.runAt(nodeId, call, { writes: writes(requests), local: all, remote: (broker) => remote(broker, requests) });
       },
     };
+  }
+
+  /** Defines a kind of stream. A broker that does not know the kind ends the stream with UNSUPPORTED. Nothing checks permissions. */
+  stream(kind: string, accept: ServeLine): Dial {
+    return this.#lines.serve(kind, accept);
+  }
+
+  /** Takes a whole RPC, for a released stream with a framing of its own. Returns the function that opens one. */
+  pipe(rpc: PipeRpc, accept: (pipe: OpenBytePipe) => void): (broker: BrokerInfo) => OpenBytePipe {
+    assert(!this.#pipeServers.has(rpc), `the pipe ${rpc} is defined once`);
+    this.#pipeServers.set(rpc, accept);
+    return (broker) => this.#options.dialPipe(broker, rpc);
+  }
+
+  /** Returns the function that serves the pipes that other brokers open, if there is one. */
+  pipeServer(rpc: PipeRpc): ((pipe: OpenBytePipe) => void) | undefined {
+    return this.#pipeServers.get(rpc);
+  }
+
+  /** Ends all streams, and refuses new ones. The user of a `pipe` closes it. */
+  close(): void {
+    this.#lines.close();
   }
 
   /** Returns the permissions for a request of another broker. @throws QuireError UNSUPPORTED for an unknown kind */

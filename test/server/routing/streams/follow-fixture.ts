@@ -12,6 +12,7 @@ import { FakeClock, settle } from "../../../support/fake-clock.js";
 import { FakeReplica } from "../../../support/fake-replica.js";
 import { fakeSessionCall } from "../../../support/fake-session-call.js";
 import { createLocalBroker } from "../../../support/local-broker.js";
+import { noPipes } from "../../../support/local-peers.js";
 import { localWrites } from "../../../support/local-writes.js";
 import { noWorkChannel } from "../../../support/no-queues.js";
 
@@ -51,6 +52,7 @@ export function startBrokers(context: TestContext, partitions = 1) {
   const connect = (): never => assert.fail("broker 1 is the controller, and sends no requests");
   const routing = createRouting(brokers[1], {
     connect,
+    dialPipe: noPipes,
     remoteReads,
     leaderWaitMsMax: 200,
     forwardedBytesMax: MIB,

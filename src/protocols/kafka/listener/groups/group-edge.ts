@@ -1,6 +1,6 @@
 import { QuireError } from "../../../../base/errors.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
+import type { KafkaRouting } from "../../service/kafka-routing.js";
 import type { KafkaGroupCoordinator } from "../../state/groups/kafka-group-coordinator.js";
 import type { Refusal } from "../../state/groups/kafka-groups-port.js";
 import { kafkaGroupsOf } from "../../state/groups/local-kafka-groups.js";
@@ -13,7 +13,7 @@ const LOG_PAUSE_MS = 10_000;
 
 /** What the handlers of groups share. */
 export class GroupEdge {
-  readonly routing: Routing;
+  readonly routing: KafkaRouting;
   readonly native: NativeGroups;
   /** The connections that have listed or described groups, which lag exporters do and consumers do not. */
   readonly observers = new WeakSet<KafkaCall["connection"]>();

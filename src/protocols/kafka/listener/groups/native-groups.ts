@@ -9,9 +9,9 @@ import { firstPlace, partitionsOf } from "../../../../server/routing/describe-gr
 import { committedOffsets } from "../../../../server/routing/group-offsets.js";
 import { askPartitions } from "../../../../server/routing/queues/peer-requests.js";
 import { forPartitions, reportQueues } from "../../../../server/routing/queues/queue-groups.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { DescribedGroup } from "../../protocol/generated/describe-groups.js";
 import { NATIVE_OFFSET_METADATA } from "../../protocol/native-offset-metadata.js";
+import type { KafkaRouting } from "../../service/kafka-routing.js";
 import { type KafkaGroupOffset, type KafkaGroupSummary, kafkaCoordinatorOf } from "../../state/groups/kafka-groups-port.js";
 import { describeConsumers, describeWorkers } from "./native-members.js";
 
@@ -25,10 +25,10 @@ export interface FetchedOffset extends KafkaGroupOffset {
 
 /** Shows Quire's consumer groups and queue groups to Kafka tools. All groups with one name appear as one classic group. */
 export class NativeGroups {
-  readonly #routing: Routing;
+  readonly #routing: KafkaRouting;
   #queues = { version: -1, byName: new Map<string, QueueGroupInfo[]>() };
 
-  constructor(routing: Routing) {
+  constructor(routing: KafkaRouting) {
     this.#routing = routing;
   }
 

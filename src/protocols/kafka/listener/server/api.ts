@@ -1,12 +1,13 @@
 /** What the handlers of Kafka's APIs receive from the listener, and what they give to it. */
+
 import type { NodeId, ReplicaSetId } from "../../../../base/ids.js";
 import type { Logger, Metrics } from "../../../../base/ports.js";
 import type { TopicSettings } from "../../../../core/cluster/view.js";
 import type { ProducerIds } from "../../../../server/routing/producer-ids.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
 import type { Statistics } from "../../../../server/statistics/statistics.js";
 import type { ApiCodec } from "../../protocol/api-codec.js";
+import type { KafkaRouting } from "../../service/kafka-routing.js";
 
 /** The settings of the broker that handlers use. */
 export interface KafkaSettings {
@@ -42,7 +43,7 @@ export interface KafkaAddress {
 
 /** The parts of a broker that handlers use. */
 export interface KafkaEdge {
-  readonly routing: Routing;
+  readonly routing: KafkaRouting;
   readonly settings: KafkaSettings;
   readonly logger: Logger;
   readonly metrics: Metrics;

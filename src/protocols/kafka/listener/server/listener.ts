@@ -19,7 +19,7 @@ const LOGIN_MESSAGES = {
   encryptionRequired: "the client uses SASL without TLS; use SASL_SSL, or set auth.allowPlaintext if the network encrypts",
 };
 
-export interface KafkaListenerOptions extends ListenerParts, Pick<KafkaEdge, "settings" | "statistics" | "logBytesOf"> {
+export interface KafkaListenerOptions extends Omit<ListenerParts, "routing">, Pick<KafkaEdge, "routing" | "settings" | "statistics" | "logBytesOf"> {
   /** Default: `servedApis`. */
   readonly apis?: typeof servedApis;
 }

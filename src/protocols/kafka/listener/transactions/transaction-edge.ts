@@ -2,9 +2,9 @@ import { QuireError, type Reason } from "../../../../base/errors.js";
 import type { KafkaCoordinator } from "../../../../core/broker/kafka-transactions/kafka-coordinator.js";
 import type { TopicPartition } from "../../../../core/cluster/view.js";
 import type { ProducerIds } from "../../../../server/routing/producer-ids.js";
-import type { Routing } from "../../../../server/routing/routing.js";
 import { ProducerIdRate } from "../../../../server/security/quotas/producer-id-rate.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
+import type { KafkaRouting } from "../../service/kafka-routing.js";
 import type { KafkaCall, KafkaEdge } from "../server/api.js";
 import { toErrorCode } from "../server/to-error-code.js";
 import { transactionCoordinatorOf } from "./transaction-coordinator.js";
@@ -15,7 +15,7 @@ const LOG_PAUSE_MS = 10_000;
 
 /** What the handlers of a transaction's coordinator share. */
 export class TransactionEdge {
-  readonly routing: Routing;
+  readonly routing: KafkaRouting;
   readonly producerIds: ProducerIds;
   readonly idRate: ProducerIdRate;
   readonly #edge: KafkaEdge;

@@ -9,13 +9,13 @@ import type { StoredMessage } from "../../model/message.js";
 import { messageOfRecord } from "../../model/message-record.js";
 import { brokerOfHost } from "../coordinator/hosts.js";
 import { coordinatorOf } from "../coordinator-notes.js";
-import type { LineCalls } from "../pipes/line-calls.js";
+import type { LineCalls } from "../line-calls.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import type { RetainedUsage } from "../retained/retained-calls.js";
 import { expected } from "../retrying.js";
 import { totalsOf } from "./census.js";
 import { type HostedDetail, type ListQuery, LocalState, type StoredDetail } from "./local-state.js";
 import { mergePages, type Page } from "./pages.js";
-import type { MqttRouting } from "../mqtt-routing.js";
 
 interface ClientDetail extends HostedDetail {
   readonly will: StoredMessage | undefined;

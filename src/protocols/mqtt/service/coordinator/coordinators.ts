@@ -3,13 +3,13 @@ import { onAbort } from "../../../../base/on-abort.js";
 import { metadataNotRead } from "../../../../base/refusals.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import { findState, type PartitionState } from "../../../../core/broker/partition/partition-state.js";
+import type { Dial } from "../../../../server/routing/peers/lines.js";
 import { CoordinatorState } from "../../state/sessions/coordinator-state.js";
 import type { Membership } from "../../state/sessions/steps.js";
 import { SESSIONS_LINE } from "../coordinator-notes.js";
 import { partitionAt } from "../feed/source-ranges.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
 import type { MqttRouting } from "../mqtt-routing.js";
-import type { Lines } from "../pipes/lines.js";
 import { Coordinator } from "./coordinator.js";
 import { HostRequests } from "./host-requests.js";
 import { TICK_MS } from "./leadership.js";
@@ -18,15 +18,17 @@ import { TICK_MS } from "./leadership.js";
 export class Coordinators {
   /** Returns the memberships whose sessions have ended or unsubscribed. */
   readonly askEnded: LeaderCall<readonly Membership[], readonly Membership[]>;
+  /** Opens the line of a host to a coordinator. */
+  readonly dial: Dial;
   readonly #routing: MqttRouting;
   readonly #led = new Map<ReplicaSetId, Coordinator>();
   readonly #unwatch: () => void;
 
-  constructor(routing: MqttRouting, lines: Lines, calls: LeaderCalls) {
+  constructor(routing: MqttRouting, calls: LeaderCalls) {
     this.#routing = routing;
     // A new leader starts without a request, because backlogs, wills and expiry need no client.
     this.#unwatch = routing.view.watch(() => this.#refresh());
-    lines.serve(SESSIONS_LINE, (id, host, line) => new HostRequests(this.at(id), String(host), line));
+    this.dial = routing.peers.stream(SESSIONS_LINE, (id, host, line) => new HostRequests(this.at(id as ReplicaSetId), String(host), line));
     this.askEnded = calls.define("ended-members", (id, members) => this.#ended(id, members));
   }
 

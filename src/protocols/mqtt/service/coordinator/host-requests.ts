@@ -1,11 +1,11 @@
 import { QuireError } from "../../../../base/errors.js";
 import { abortable } from "../../../../base/waiting.js";
 import { toOutcome } from "../../../../server/routing/peer-outcome.js";
+import type { Line, LineEvents } from "../../../../server/routing/peers/pipe.js";
 import { isShared } from "../../model/names.js";
 import type { Cut, HostStep, Refusal, StepOf } from "../../state/sessions/steps.js";
 import type { Connection, StoredSession } from "../../state/sessions/stored-session.js";
 import type { Answers, CoordinatorNote, HostNote } from "../coordinator-notes.js";
-import type { Line, LineEvents } from "../pipes/pipe.js";
 import { expected } from "../retrying.js";
 import { connectOvertaken, coordinatorFull, evictionError } from "../session-refusals.js";
 import type { Hosts } from "./hosts.js";

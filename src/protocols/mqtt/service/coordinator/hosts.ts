@@ -1,9 +1,9 @@
 import type { QuireError } from "../../../../base/errors.js";
 import { type NodeId, nodeId } from "../../../../base/ids.js";
+import type { Line } from "../../../../server/routing/peers/pipe.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { ConnectionId } from "../../state/sessions/steps.js";
 import type { CoordinatorNote, Given } from "../coordinator-notes.js";
-import type { Line } from "../pipes/pipe.js";
 import { type Leadership, TICK_MS } from "./leadership.js";
 
 interface Takeover {

@@ -2,16 +2,17 @@ import { InFlightMap } from "../../../../base/algorithms/in-flight-map.js";
 import { unreachable } from "../../../../base/assert.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
+import { lineLimits } from "../../../../base/limits.js";
 import { onAbort } from "../../../../base/on-abort.js";
 import type { Timer } from "../../../../base/ports.js";
 import { fromOutcome } from "../../../../server/routing/peer-outcome.js";
+import type { Line } from "../../../../server/routing/peers/pipe.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { HostRequest } from "../../state/sessions/steps.js";
-import { type AnswerTo, type CoordinatorNote, type Given, type HostNote, SESSIONS_LINE } from "../coordinator-notes.js";
-import type { Line } from "../pipes/pipe.js";
+import type { AnswerTo, CoordinatorNote, Given, HostNote } from "../coordinator-notes.js";
+import type { MqttRouting } from "../mqtt-routing.js";
 import { pauseAfter } from "../retrying.js";
 import { evictionError } from "../session-refusals.js";
-import type { MqttRouting } from "../mqtt-routing.js";
 
 export interface ConnectionHandler {
   /** Repeats all in-flight messages or shared deliveries after a change of the coordinator. */
@@ -111,10 +112,10 @@ export class CoordinatorLine {
   }
 
   #open(): void {
-    const { lines, stopped } = this.#routing.mqtt;
+    const { coordinators, stopped } = this.#routing.mqtt;
     if (stopped.aborted || this.#byConnection.size + this.#pending.size === 0) return this.#endOutage();
     this.#beginOutage();
-    this.#line = lines.open(this.#partition, SESSIONS_LINE, this.#host, {
+    this.#line = coordinators.dial.toLeader(this.#partition, this.#host, {
       receive: (note) => this.#receive(note as CoordinatorNote),
       ended: () => {
         this.#isWelcomed = false;
@@ -125,7 +126,7 @@ export class CoordinatorLine {
   }
 
   #beginOutage(): void {
-    const { heartbeatMs, graceMs } = mqttLimits;
+    const [{ heartbeatMs }, { graceMs }] = [lineLimits, mqttLimits];
     let ticks = 0;
     this.#outage ??= this.#routing.clock.every(heartbeatMs, () => {
       if (++ticks * heartbeatMs < graceMs) return;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { retainedLimits } from "../../../../../src/protocols/mqtt/state/retained/retained-limits.js";
+import { Lines } from "../../../../../src/server/routing/peers/lines.js";
 import type { SimBroker } from "../../../../simulation/run/sim-broker.js";
 import { numbers } from "../../../../simulation/scenarios/scenario.js";
 import { RetainedCluster } from "./retained-cluster.js";
@@ -52,17 +53,20 @@ test("no message is lost or outdated if a broker dies during a move", () =>
     }
   }));
 
-test("a message that returns before its handover is confirmed stays", () =>
+test("a message that returns before its handover is confirmed stays", (context) =>
   RetainedCluster.run(async (cluster) => {
     const { scenario, quire } = cluster;
     await cluster.send(["a/1=1"]);
     await cluster.subscribe();
-    const lines = cluster.leader().routing?.mqtt.lines ?? assert.fail();
     await quire.topic("jobs").transferLeader(0, (cluster.leader().nodeId % 3) + 1);
-    const open = lines.open.bind(lines);
+    const { open } = Lines.prototype;
     const held: (() => void)[] = [];
-    lines.open = (partition, kind, greeting, events) =>
-      open(partition, kind, greeting, kind === "retained-adopt" ? { receive: (answer) => held.push(() => events.receive(answer)), ended() {} } : events);
+    let firstMover: Lines | undefined;
+    context.mock.method(Lines.prototype, "open", function (this: Lines, ...[partition, kind, greeting, events]: Parameters<Lines["open"]>) {
+      if (kind === "retained-adopt") firstMover ??= this;
+      const holding = { receive: (answer: unknown) => held.push(() => events.receive(answer)), ended() {} };
+      return open.call(this, partition, kind, greeting, kind === "retained-adopt" && this === firstMover ? holding : events);
+    });
     await cluster.map({ "a/#": "jobs" });
     await scenario.until(() => held.length > 0);
     await cluster.map({});

@@ -1,12 +1,11 @@
-import { ByteQueue } from "../../../../base/algorithms/byte-queue.js";
-import type { BytePipe, OpenBytePipe } from "../../../../base/byte-pipe.js";
-import { QuireError } from "../../../../base/errors.js";
-import { KIB, MIB } from "../../../../base/limits.js";
-import type { Clock, Timer } from "../../../../base/ports.js";
-import { fromOutcome, type Outcome, toOutcome } from "../../../../server/routing/peer-outcome.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
+import { ByteQueue } from "../../../base/algorithms/byte-queue.js";
+import type { BytePipe, OpenBytePipe } from "../../../base/byte-pipe.js";
+import { QuireError } from "../../../base/errors.js";
+import { KIB, lineLimits, MIB } from "../../../base/limits.js";
+import type { Clock, Timer } from "../../../base/ports.js";
+import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.js";
 
-/** An ordered exchange of JSON values with one broker. After its end, both methods do nothing. */
+/** One end of a stream: an ordered exchange of JSON values with one broker. After its end, both methods do nothing. */
 export interface Line {
   send(value: unknown): void;
   /** The other side gets the error after all values that were sent. */
@@ -33,7 +32,7 @@ const WAITING_BYTES_MAX = 256 * MIB;
 const NEWLINE = 0x0a;
 const CLOSED = new QuireError("BROKER_UNREACHABLE", "the other broker has closed the line");
 
-/** Carries the lines that one broker has opened to another, or to itself. Each note is a line of JSON, and an empty line is a heartbeat. */
+/** Carries the lines that one broker has opened to another, or to itself. Each note is JSON and ends with a newline. An empty note is a heartbeat. */
 export class Pipe {
   readonly #clock: Clock;
   readonly #accept: AcceptLine;
@@ -55,7 +54,7 @@ export class Pipe {
     this.#accept = accept;
     this.#onClosed = onClosed;
     this.#bytes = open({ receive: (bytes) => this.#receive(bytes), ended: (why) => this.close(why) });
-    this.#heartbeats = clock.every(mqttLimits.heartbeatMs, () => this.#tick());
+    this.#heartbeats = clock.every(lineLimits.heartbeatMs, () => this.#tick());
   }
 
   open(kind: string, greeting: unknown, events: LineEvents): Line {
@@ -136,7 +135,7 @@ export class Pipe {
   }
 
   #tick(): void {
-    const { silentHeartbeats } = mqttLimits;
+    const { silentHeartbeats } = lineLimits;
     if (++this.#silentTicks > silentHeartbeats) return this.#break(`has missed ${silentHeartbeats} heartbeats`);
     const isUnused = this.#lastId > 0 && this.#lines.size === 0 && ++this.#idleTicks > silentHeartbeats;
     if (isUnused) this.close(CLOSED);

@@ -1,36 +1,55 @@
-import type { BytePipe, BytePipeEvents, OpenBytePipe } from "../../../../base/byte-pipe.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { NodeId, ReplicaSetId } from "../../../../base/ids.js";
-import type { Timer } from "../../../../base/ports.js";
-import { leaderUnknown, notConnected } from "../../../../base/refusals.js";
-import { otherBroker } from "../../../../server/routing/remote-broker.js";
-import type { MqttRouting } from "../mqtt-routing.js";
+import { assert } from "../../../base/assert.js";
+import type { BytePipe, BytePipeEvents, OpenBytePipe } from "../../../base/byte-pipe.js";
+import { QuireError } from "../../../base/errors.js";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
+import type { Clock, Timer } from "../../../base/ports.js";
+import { leaderUnknown, notConnected } from "../../../base/refusals.js";
+import type { BrokerInfo, ClusterView } from "../../../core/cluster/view.js";
+import { otherBroker } from "../remote-broker.js";
 import { type AcceptLine, type Line, type LineEvents, Pipe } from "./pipe.js";
 
-/** Must not use the line before it has returned. @throws QuireError to refuse the line */
-export type ServeLine = (partition: ReplicaSetId, greeting: unknown, line: Line) => LineEvents;
+interface LinesOptions {
+  readonly view: ClusterView;
+  readonly clock: Clock;
+  pipeTo(broker: BrokerInfo): OpenBytePipe;
+}
+
+/** Opens the streams of one kind. The broker may be this one. No event is called before a method returns, and a failure to open is the event `ended`. */
+export interface Dial {
+  /** The line also ends when the view names another leader, because a replaced leader may not know it yet. */
+  toLeader(partition: ReplicaSetId, greeting: unknown, events: LineEvents): Line;
+  toBroker(nodeId: NodeId, greeting: unknown, events: LineEvents): Line;
+}
+
+/** `partition` is null after `toBroker`. Must not use the line before it has returned. @throws QuireError to refuse the line */
+export type ServeLine = (partition: ReplicaSetId | null, greeting: unknown, line: Line) => LineEvents;
 
 export const brokerStops = (): QuireError => new QuireError("SHUTTING_DOWN", "the broker stops; connect to another one", { retryAfterMs: 100 });
 
 /** Opens lines to the leaders of partitions, and accepts those of other brokers. All lines to one broker share a pipe. */
 export class Lines {
-  readonly #routing: MqttRouting;
+  readonly #options: LinesOptions;
   readonly #servers = new Map<string, ServeLine>();
   readonly #dialled = new Map<NodeId, Pipe>();
   readonly #accepted = new Set<Pipe>();
   #isClosed = false;
 
-  constructor(routing: MqttRouting) {
-    this.#routing = routing;
+  constructor(options: LinesOptions) {
+    this.#options = options;
   }
 
-  serve(kind: string, serve: ServeLine): void {
+  serve(kind: string, serve: ServeLine): Dial {
+    assert(!this.#servers.has(kind), `the stream ${kind} is defined once`);
     this.#servers.set(kind, serve);
+    return {
+      toLeader: (partition, greeting, events) => this.open(partition, kind, greeting, events),
+      toBroker: (nodeId, greeting, events) => this.#openTo(nodeId, kind, greeting, events),
+    };
   }
 
-  /** The line also ends when the view names another leader, because a replaced leader may not know it yet. No event is called before this returns. */
+  /** See `Dial.toLeader`. */
   open(partition: ReplicaSetId, kind: string, greeting: unknown, events: LineEvents): Line {
-    const { view, clock } = this.#routing;
+    const { view, clock } = this.#options;
     const leader = view.leader(partition)?.nodeId;
     const pipe = leader === undefined || this.#isClosed ? undefined : (this.#dialled.get(leader) ?? this.#dial(leader));
     if (pipe === undefined) return refusedLine(clock.after(0, () => events.ended(this.#noLeader(partition))));
@@ -57,16 +76,15 @@ export class Lines {
     };
   }
 
-  /** Like `open`, for a request that concerns a broker and no partition. */
-  openTo(nodeId: NodeId, kind: string, greeting: unknown, events: LineEvents): Line {
-    const { view, clock } = this.#routing;
+  #openTo(nodeId: NodeId, kind: string, greeting: unknown, events: LineEvents): Line {
+    const { view, clock } = this.#options;
     const pipe = this.#isClosed || !view.isAlive(nodeId) ? undefined : (this.#dialled.get(nodeId) ?? this.#dial(nodeId));
     return pipe?.open(kind, [null, greeting], events) ?? refusedLine(clock.after(0, () => events.ended(notConnected(nodeId))));
   }
 
   /** Serves a pipe that another broker has opened. */
   accept(open: OpenBytePipe): void {
-    const pipe: Pipe = new Pipe(open, this.#routing.clock, this.#acceptLine, () => this.#accepted.delete(pipe));
+    const pipe: Pipe = new Pipe(open, this.#options.clock, this.#acceptLine, () => this.#accepted.delete(pipe));
     this.#accepted.add(pipe);
     if (this.#isClosed) pipe.close(brokerStops());
   }
@@ -83,9 +101,9 @@ export class Lines {
   };
 
   #dial(nodeId: NodeId): Pipe | undefined {
-    const { view, clock, mqttBroker } = this.#routing;
+    const { view, clock, pipeTo } = this.#options;
     const other = otherBroker(view, nodeId);
-    const open = nodeId === view.self ? this.#openToSelf : other && mqttBroker.pipeTo(other);
+    const open = nodeId === view.self ? this.#openToSelf : other && pipeTo(other);
     if (open === undefined) return undefined;
     const pipe = new Pipe(open, clock, this.#acceptLine, () => this.#dialled.delete(nodeId));
     this.#dialled.set(nodeId, pipe);
@@ -103,7 +121,7 @@ export class Lines {
   };
 
   #noLeader(partition: ReplicaSetId): QuireError {
-    const { view } = this.#routing;
+    const { view } = this.#options;
     const found = view.partitionOf(partition);
     if (found === undefined) return new QuireError("TOPIC_NOT_FOUND", `broker ${view.self} knows no topic with the replica set ${partition}`);
     return leaderUnknown(view.self, `${found.topic.name}/${found.partition.partition}`);

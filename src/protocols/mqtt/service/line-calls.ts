@@ -1,29 +1,45 @@
-import { countdown } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
-import type { NodeId } from "../../../../base/ids.js";
-import { isMissing } from "../../../../server/routing/topic-lookup.js";
-import { mqttLimits } from "../../model/mqtt-limits.js";
-import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
-import type { MqttRouting } from "../mqtt-routing.js";
-import { expected, retrying } from "../retrying.js";
-import type { Lines } from "./lines.js";
-import type { Line, LineEvents } from "./pipe.js";
+import { countdown } from "../../../base/call-context.js";
+import { QuireError } from "../../../base/errors.js";
+import type { NodeId, ReplicaSetId } from "../../../base/ids.js";
+import type { Dial } from "../../../server/routing/peers/lines.js";
+import type { Line, LineEvents } from "../../../server/routing/peers/pipe.js";
+import { isMissing } from "../../../server/routing/topic-lookup.js";
+import { mqttLimits } from "../model/mqtt-limits.js";
+import type { LeaderCall, LeaderCalls } from "./leader-calls-port.js";
+import type { MqttRouting } from "./mqtt-routing.js";
+import { expected, retrying } from "./retrying.js";
 
-/** A call is a line whose greeting is the request, and whose only value is the answer. */
+/** A call is a line whose greeting is the request, and whose only value is the answer. The released requests of MQTT have this form; a new one uses `Peers.define`. */
 export class LineCalls implements LeaderCalls {
   readonly #routing: MqttRouting;
-  readonly #lines: Lines;
   readonly #stopped: AbortSignal;
 
-  constructor(routing: MqttRouting, lines: Lines, stopped: AbortSignal) {
+  constructor(routing: MqttRouting, stopped: AbortSignal) {
     this.#routing = routing;
-    this.#lines = lines;
     this.#stopped = stopped;
   }
 
   define<Request, Answer>(kind: string, handle: LeaderCall<Request, Answer>, timeoutMs: number = mqttLimits.requestMs): LeaderCall<Request, Answer> {
-    this.#lines.serve(kind, (partition, request, line) => {
-      void handle(partition, request as Request).then(
+    const dial = this.#serve(kind, handle);
+    return (partition, request) => {
+      const { clock, view } = this.#routing;
+      const remainingMs = countdown(clock, timeoutMs);
+      // The view of the asked broker may lack a new topic.
+      const isFinal = (error: QuireError): boolean => remainingMs() === 0 || view.partitionOf(partition) === undefined || isPermanent(error);
+      const open = (events: LineEvents): Line => dial.toLeader(partition, request, events);
+      return retrying(this.#routing, this.#stopped, () => this.#ask(open, kind, remainingMs()) as Promise<Answer>, isFinal);
+    };
+  }
+
+  /** Like `define`, for a request to a certain broker. It is not repeated, because no other broker can answer it. */
+  defineForBrokers<Request, Answer>(kind: string, handle: (request: Request) => Promise<Answer>, timeoutMs: number) {
+    const dial = this.#serve(kind, (_partition, request: Request) => handle(request));
+    return (nodeId: NodeId, request: Request) => this.#ask((events) => dial.toBroker(nodeId, request, events), kind, timeoutMs) as Promise<Answer>;
+  }
+
+  #serve<Request, Answer>(kind: string, handle: LeaderCall<Request, Answer>): Dial {
+    return this.#routing.peers.stream(kind, (partition, request, line) => {
+      void handle(partition as ReplicaSetId, request as Request).then(
         (answer) => {
           line.send(answer);
           line.close();
@@ -32,20 +48,6 @@ export class LineCalls implements LeaderCalls {
       );
       return { receive() {}, ended() {} };
     });
-    return (partition, request) => {
-      const { clock, view } = this.#routing;
-      const remainingMs = countdown(clock, timeoutMs);
-      // The view of the asked broker may lack a new topic.
-      const isFinal = (error: QuireError): boolean => remainingMs() === 0 || view.partitionOf(partition) === undefined || isPermanent(error);
-      const open = (events: LineEvents): Line => this.#lines.open(partition, kind, request, events);
-      return retrying(this.#routing, this.#stopped, () => this.#ask(open, kind, remainingMs()) as Promise<Answer>, isFinal);
-    };
-  }
-
-  /** Like `define`, for a request to a certain broker. It is not repeated, because no other broker can answer it. */
-  defineForBrokers<Request, Answer>(kind: string, handle: (request: Request) => Promise<Answer>, timeoutMs: number) {
-    this.define(kind, (_partition, request: Request) => handle(request));
-    return (nodeId: NodeId, request: Request) => this.#ask((events) => this.#lines.openTo(nodeId, kind, request, events), kind, timeoutMs) as Promise<Answer>;
   }
 
   #ask(open: (events: LineEvents) => Line, kind: string, timeoutMs: number): Promise<unknown> {

@@ -1,16 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Lines } from "../../../../../src/protocols/mqtt/service/pipes/lines.js";
-import type { Routing } from "../../../../../src/server/routing/routing.js";
-import { FakeClock } from "../../../../support/fake-clock.js";
-import { FakeView } from "../../../../support/fake-view.js";
+import { Lines } from "../../../../src/server/routing/peers/lines.js";
+import { FakeClock } from "../../../support/fake-clock.js";
+import { FakeView } from "../../../support/fake-view.js";
 
 test("a line ends once if one change of the view closes its pipe and replaces its leader", () => {
   const view = new FakeView(1);
   const at = { topic: view.addTopic("a").name, partition: 0 };
   view.setLeader(at, 2, 5);
-  const mqttBroker = { pipeTo: () => () => ({ send() {}, close() {} }) };
-  const lines = new Lines({ view, clock: new FakeClock(), mqttBroker } as unknown as Routing);
+  const lines = new Lines({ view, clock: new FakeClock(), pipeTo: () => () => ({ send() {}, close() {} }) });
   view.watch(() => lines.close());
   let ends = 0;
   lines.open(view.partition(at)?.replicaSetId ?? assert.fail(), "seats", null, { receive() {}, ended: () => ends++ });
