@@ -6,12 +6,14 @@ import { groupOffsetsModule } from "../core/broker/group-offsets/group-offsets-m
 import type { PartitionModule } from "../core/broker/partition/partition-module.js";
 import { producersModule } from "../core/broker/producers/producers-module.js";
 import { flowsModule } from "../core/broker/queues/flows/flow-state.js";
+import type { QueuePolicies } from "../core/broker/queues/queue-policy.js";
 import { queuesModule } from "../core/broker/queues/queues-module.js";
 import { tiersModule } from "../core/broker/tiers/state/tier-state.js";
 import { transactionModules } from "../core/broker/transactions/transaction-modules.js";
 import type { ProtocolSection } from "../core/cluster/metadata/protocol-sections.js";
 import type { SectionKey } from "../core/cluster/metadata/section-key.js";
 import { AmqpObjects } from "../protocols/amqp/state/amqp-objects.js";
+import { amqpQueuePolicy } from "../protocols/amqp/state/amqp-queue-policy.js";
 import { kafkaGroupsModule } from "../protocols/kafka/state/groups/kafka-groups-module.js";
 import { MqttMappings } from "../protocols/mqtt/state/mappings/mqtt-mappings.js";
 import { mqttRetainedModule } from "../protocols/mqtt/state/retained/retained-module.js";
@@ -40,3 +42,7 @@ export const installedSections: readonly SectionKey<ProtocolSection>[] = [
   AmqpObjects,
   MqttMappings,
 ];
+
+export const installedQueuePolicies: QueuePolicies = {
+  served: amqpQueuePolicy,
+};

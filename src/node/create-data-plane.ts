@@ -6,8 +6,7 @@ import type { LocalView } from "../core/cluster/local-view.js";
 import type { MetadataMachine } from "../core/cluster/metadata/metadata-machine.js";
 import type { ProducerUses } from "../core/cluster/producer-uses.js";
 import type { LocalReplicaManager } from "../core/replica/replica-manager.js";
-import { installedQueuePolicies } from "../installed/queue-policies.js";
-import { installedModules } from "../installed/state.js";
+import { installedModules, installedQueuePolicies } from "../installed/state.js";
 import type { BrokerContext } from "./broker-context.js";
 import { recordCodec } from "./record-codec.js";
 

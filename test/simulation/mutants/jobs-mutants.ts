@@ -6,7 +6,7 @@ const STATE = "core/broker/queues/state/queue-state.js";
 const FLOW_STATE = "core/broker/queues/flows/flow-state.js";
 const FLOW_JOB = "core/broker/queues/flows/flow-job.js";
 const IDS = "core/broker/queues/ids/batch-ids.js";
-const LENDER = "core/broker/queues/tenants/tenant-lender.js";
+const ALLOCATOR = "core/broker/queues/tenants/tenant-allocator.js";
 
 /** One mistake for each promise that `npm run sim -- --jobs` checks. */
 export const jobsMutants: readonly Mutant[] = [
@@ -30,8 +30,8 @@ export const jobsMutants: readonly Mutant[] = [
     "applyIdEffect(this, offset, effect, entry)",
     "applyIdEffect(this, offset, { ...effect, replaces: effect.replaces?.concat(offset) }, entry)",
   ]),
-  mutant("the running jobs of a tenant do not count", [LENDER, "this.#concurrency - running", "this.#concurrency"]),
-  mutant("the starts of a tenant are not charged", [LENDER, "this.#rates.charge(tenant, next());", "next();"]),
+  mutant("the running jobs of a tenant do not count", [ALLOCATOR, "this.#concurrency - running", "this.#concurrency"]),
+  mutant("the starts of a tenant are not charged", [ALLOCATOR, "this.#rates.charge(tenant, next());", "next();"]),
   mutant("a schedule overlaps after a change of leader", [
     "core/broker/queues/leader/schedule-runner.js",
     "return state.isAwaited(offset) &&",

@@ -161,12 +161,12 @@ const inTime: readonly Mutant[] = [
 ];
 
 const inLimits: readonly Mutant[] = [
-  mutant("the controller lends what other partitions still hold", [
-    "core/broker/queues/limit-lender.js",
+  mutant("the controller allocates what other partitions still hold", [
+    "core/broker/queues/limit-allocator.js",
     "settings.concurrencyMax - (held - account.held)",
     "settings.concurrencyMax",
   ]),
-  mutant("starts are not deducted from a loan", [DISPATCHER, "Math.max(0, this.allowance.starts - count)", "this.allowance.starts"]),
+  mutant("starts are not deducted from an allocation", [DISPATCHER, "Math.max(0, this.allowance.starts - count)", "this.allowance.starts"]),
   leftTo(LIMIT_SCENARIOS, mutant("failures are dropped at the limit", [STEPS, "return this.#endAttempt(", "return !this.#group.isFull && this.#endAttempt("])),
   leftTo(
     LIMIT_SCENARIOS,

@@ -6,11 +6,11 @@ import type { Dispatcher, DispatcherOwner } from "./dispatch/dispatcher.js";
 import { LeaseDraft } from "./dispatch/lease-draft.js";
 import { type Renewal, Renewals } from "./dispatch/lease-watch.js";
 import type { RetryPolicy } from "./dispatch/retry-rules.js";
-import { LimitBorrower } from "./limit-borrower.js";
+import { LimitRequester } from "./limit-requester.js";
 import type { DistributedGroup, Distribution, QueuePolicy } from "./queue-policy.js";
 import type { QueueServices } from "./queue-services.js";
 import type { JobWatcher, Taker } from "./queues-port.js";
-import { TenantBorrower } from "./tenants/tenant-borrower.js";
+import { TenantRequester } from "./tenants/tenant-requester.js";
 import { WorkerShare } from "./worker-share.js";
 
 /** The number of jobs after which a round of deliveries lets other work run. */
@@ -29,8 +29,8 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
   /** The partitions that may have jobs, in the order of their turns. */
   readonly ready = new Set<Dispatcher>();
   readonly #services: QueueServices;
-  readonly #borrower: LimitBorrower;
-  #tenantBorrower: TenantBorrower | undefined;
+  readonly #requester: LimitRequester;
+  #tenantRequester: TenantRequester | undefined;
   readonly #share = new PriorityShare();
   readonly #workerShare = new WorkerShare();
   #policy: QueuePolicy;
@@ -50,7 +50,7 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
     this.#services = services;
     this.#policy = policy;
     this.#distribution = policy.distribute?.(this);
-    this.#borrower = new LimitBorrower(this, services);
+    this.#requester = new LimitRequester(this, services);
   }
 
   get retries(): RetryPolicy {
@@ -172,8 +172,8 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
   }
 
   close(error: QuireError): void {
-    this.#borrower.stop();
-    this.#tenantBorrower?.stop();
+    this.#requester.stop();
+    this.#tenantRequester?.stop();
     for (const party of [...this.takers, ...this.watchers]) party.end(error);
     this.#callWaiters();
   }
@@ -201,10 +201,10 @@ export class LocalQueue implements DispatcherOwner, DistributedGroup {
     const highest = highestOf(this.priorities);
     this.#tellWaiting(highest);
     if (highest >= 0) this.#callWaiters();
-    this.#borrower.check();
+    this.#requester.check();
     if (!hasTenantLimits(this.info.settings)) return;
-    this.#tenantBorrower ??= new TenantBorrower(this, this.#services);
-    this.#tenantBorrower.check();
+    this.#tenantRequester ??= new TenantRequester(this, this.#services);
+    this.#tenantRequester.check();
   }
 
   #tellWaiting(highest: number): void {

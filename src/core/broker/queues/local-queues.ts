@@ -25,17 +25,17 @@ import { BatchCache } from "./leader/batch-cache.js";
 import { carryForCompaction, carryForward } from "./leader/carry-forward.js";
 import type { JobIntake } from "./leader/job-intake.js";
 import { QueuePartition, type QueuePartitionOwner } from "./leader/queue-partition.js";
-import { LimitLender } from "./limit-lender.js";
+import { LimitAllocator } from "./limit-allocator.js";
 import { LocalQueue } from "./local-queue.js";
 import { ordinaryPolicy, policyMissing, type QueuePolicies, type QueuePolicy } from "./queue-policy.js";
 import { type QueueOptions, type QueueServices, queueTime } from "./queue-services.js";
 import { queuesModule } from "./queues-module.js";
-import type { Demand, HeldSchedule, Loan, Reservation } from "./queues-port.js";
+import type { Allocation, Demand, HeldSchedule, Reservation } from "./queues-port.js";
 import { Pollers } from "./receipts/pollers.js";
 import { SharedTurns } from "./shared-turns.js";
 import { SlicedRounds } from "./sliced-rounds.js";
 import { signatureOf, type TenantAnswer, type TenantReport } from "./tenants/permit-messages.js";
-import { TenantLender } from "./tenants/tenant-lender.js";
+import { TenantAllocator } from "./tenants/tenant-allocator.js";
 
 export interface LocalQueuesOptions extends QueueOptions {
   readonly queuePolicies: QueuePolicies;
@@ -62,9 +62,9 @@ export class LocalQueues implements QueuePartitionOwner {
   /** The led partitions that do not rest. */
   readonly #ticking = new Set<QueuePartition>();
   readonly #queues = new Map<number, LocalQueue>();
-  /** The lenders of this broker as the controller in one term, by group. */
-  #lenders = { term: 0, byGroup: new Map<number, LimitLender>() };
-  readonly #tenantLenders = new Map<number, TenantLender>();
+  /** The allocators of this broker as the controller in one term, by group. */
+  #allocators = { term: 0, byGroup: new Map<number, LimitAllocator>() };
+  readonly #tenantAllocators = new Map<number, TenantAllocator>();
   readonly #ticks: SlicedRounds<QueuePartition>;
   readonly #unwatch: () => void;
   #timer: Timer | undefined;
@@ -199,30 +199,30 @@ export class LocalQueues implements QueuePartitionOwner {
   }
 
   /** Divides the limits of a group. `term` is the term in which this broker is the controller. */
-  lend(term: number, group: number, demands: readonly Demand[]): Loan[] {
+  allocate(term: number, group: number, demands: readonly Demand[]): Allocation[] {
     const { view, clock } = this.#options;
     const { topic, settings } = this.queue(group).info;
-    if (this.#lenders.term !== term) this.#lenders = { term, byGroup: new Map() };
-    const lender = this.#lenders.byGroup.get(group) ?? new LimitLender(clock.monotonicMs());
-    this.#lenders.byGroup.set(group, lender);
+    if (this.#allocators.term !== term) this.#allocators = { term, byGroup: new Map() };
+    const allocator = this.#allocators.byGroup.get(group) ?? new LimitAllocator(clock.monotonicMs());
+    this.#allocators.byGroup.set(group, allocator);
     const { calendar } = clock;
-    const loans = lender.lend(settings, view.topic(topic)?.partitions ?? 0, demands, clock.monotonicMs(), calendar && clock.wallMs());
+    const allocations = allocator.allocate(settings, view.topic(topic)?.partitions ?? 0, demands, clock.monotonicMs(), calendar && clock.wallMs());
     // The clock of a test cluster must stop for each start, because a leap saves only a few of them.
     if (calendar !== undefined && settings.rateMax > 0 && demands.some(({ wanted }) => wanted > 0)) {
-      calendar.wakeAt(clock.wallMs() + lender.pauseMs(settings), lender.stopClock);
+      calendar.wakeAt(clock.wallMs() + allocator.pauseMs(settings), allocator.stopClock);
     }
-    return loans;
+    return allocations;
   }
 
-  /** Like `lend`, for the limits of the group's tenants. */
-  lendPermits(term: number, group: number, reports: readonly TenantReport[]): TenantAnswer[] {
+  /** Like `allocate`, for the limits of the group's tenants. */
+  allocatePermits(term: number, group: number, reports: readonly TenantReport[]): TenantAnswer[] {
     const { view, clock } = this.#options;
     const { topic, settings } = this.queue(group).info;
     const limits = tenantLimitsOf(settings);
-    const known = this.#tenantLenders.get(group);
-    const lender = known?.term === term && known.signature === signatureOf(limits) ? known : new TenantLender(term, limits, clock);
-    this.#tenantLenders.set(group, lender);
-    return lender.lend(view.topic(topic)?.partitions ?? 0, reports);
+    const known = this.#tenantAllocators.get(group);
+    const allocator = known?.term === term && known.signature === signatureOf(limits) ? known : new TenantAllocator(term, limits, clock);
+    this.#tenantAllocators.set(group, allocator);
+    return allocator.allocate(view.topic(topic)?.partitions ?? 0, reports);
   }
 
   policyOf(isServed: boolean): QueuePolicy | undefined {
@@ -268,7 +268,7 @@ export class LocalQueues implements QueuePartitionOwner {
 
   #viewChanged({ all, leaders }: ViewChange): void {
     const { view, replicaOf } = this.#options;
-    if (this.#tenantLenders.size > 0 && replicaOf(METADATA_REPLICA_SET)?.serving !== true) this.#tenantLenders.clear();
+    if (this.#tenantAllocators.size > 0 && replicaOf(METADATA_REPLICA_SET)?.serving !== true) this.#tenantAllocators.clear();
     // A broker that has just started may know groups and schedules that were deleted long ago.
     if (!view.ready || view.featureLevel < QUEUES_LEVEL) {
       this.#version = -1;
@@ -293,14 +293,14 @@ export class LocalQueues implements QueuePartitionOwner {
       const queue = this.#queues.get(id);
       if (queue === undefined) continue;
       const info = queues.group(id);
-      // Partitions do not report while a group has no limits, so the accounts of its lender are out of date.
-      if (!isLimited(queue.info.settings)) this.#lenders.byGroup.delete(id);
-      if (info === undefined || !hasTenantLimits(info.settings)) this.#tenantLenders.delete(id);
+      // Partitions do not report while a group has no limits, so the accounts of its allocator are out of date.
+      if (!isLimited(queue.info.settings)) this.#allocators.byGroup.delete(id);
+      if (info === undefined || !hasTenantLimits(info.settings)) this.#tenantAllocators.delete(id);
       const policy = this.policyOf(info?.amqp !== undefined);
       if (info !== undefined && policy !== undefined) queue.update(info, policy);
       else {
         this.#queues.delete(id);
-        this.#lenders.byGroup.delete(id);
+        this.#allocators.byGroup.delete(id);
         queue.close(info === undefined ? deleted(queue.info.name) : policyMissing(info));
       }
     }

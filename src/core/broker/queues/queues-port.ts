@@ -289,7 +289,7 @@ export interface Demand {
   readonly sinceStartMs?: number;
 }
 
-export interface Loan {
+export interface Allocation {
   readonly partition: number;
   /** The number of jobs that may run in the partition at the same time. */
   readonly running: number;
@@ -334,9 +334,9 @@ export interface QueueCluster {
   /** Undefined in a build without a protocol whose queues are served by groups. */
   readonly served: ServedQueueCluster | undefined;
   /** Asks the controller for shares of the group's limits. */
-  borrow(group: number, demands: readonly Demand[]): Promise<readonly Loan[]>;
+  requestAllocations(group: number, demands: readonly Demand[]): Promise<readonly Allocation[]>;
   /** Asks the controller for permits of the group's tenants. Returns one answer for each report. */
-  borrowPermits(group: number, reports: readonly TenantReport[]): Promise<readonly TenantAnswer[]>;
+  requestPermits(group: number, reports: readonly TenantReport[]): Promise<readonly TenantAnswer[]>;
 }
 
 /** A schedule that appends nothing, because the leader of its partition cannot interpret it, because its authors are denied, or because it is `heldBy` its last job. */

@@ -56,7 +56,7 @@ function controllerCalls(routing: Routing) {
       ...toController,
       needs: brokersOnly,
       answer: ({ group, demands }: { readonly group: number; readonly demands: readonly Demand[] }) =>
-        queues.lend(queuesAdmin.controllerTerm(), group, demands),
+        queues.allocate(queuesAdmin.controllerTerm(), group, demands),
     }),
     permits: peers.define({
       kind: "permits",
@@ -64,7 +64,7 @@ function controllerCalls(routing: Routing) {
       featureLevel: JOB_FEATURES_LEVEL,
       needs: brokersOnly,
       answer: ({ group, reports }: { readonly group: number; readonly reports: readonly TenantReport[] }) =>
-        queues.lendPermits(queuesAdmin.controllerTerm(), group, reports),
+        queues.allocatePermits(queuesAdmin.controllerTerm(), group, reports),
     }),
   };
 }

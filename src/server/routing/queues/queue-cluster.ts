@@ -4,7 +4,7 @@ import { limits } from "../../../base/limits.js";
 import { plainHeader } from "../../../base/records/record-batch.js";
 import { mayHaveLargeRecords } from "../../../base/topics/size-limits.js";
 import type { RecordCodec } from "../../../core/broker/formats/record-codec.js";
-import { LOAN_MS } from "../../../core/broker/queues/limit-borrower.js";
+import { ALLOCATION_MS } from "../../../core/broker/queues/limit-requester.js";
 import type { QueueCluster, ServedQueueCluster } from "../../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
 import { append, type PlainRecord } from "../append.js";
@@ -33,8 +33,8 @@ export const queueCluster = (routing: Routing, codec: RecordCodec, served: Serve
   scheduleRefusal: (schedule) => scheduleRefusal(routing, schedule),
   askFlows: (request) => askFlows(routing, request, ownCall(countdown(routing.clock, FLOWS_MS))),
   served,
-  borrowPermits: (group, reports) => routing.queueCalls.permits({ group, reports }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
-  borrow: (group, demands) => routing.queueCalls.borrow({ group, demands }, ownCall(countdown(routing.clock, LOAN_MS / 2))),
+  requestPermits: (group, reports) => routing.queueCalls.permits({ group, reports }, ownCall(countdown(routing.clock, ALLOCATION_MS / 2))),
+  requestAllocations: (group, demands) => routing.queueCalls.borrow({ group, demands }, ownCall(countdown(routing.clock, ALLOCATION_MS / 2))),
 });
 
 /** Creates a topic with one partition that is as durable as the topic of the jobs, and accepts large records if that one does. */

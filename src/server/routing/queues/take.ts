@@ -24,7 +24,7 @@ const ANSWER_MS = 500;
 const LAG_MS = 5;
 /** The time for the commit of a lease with receipts. */
 const GRANT_MS = 5_000;
-/** The shortest wait in a group with limits. Its partitions borrow their shares only when a worker asks, so the first look may find nothing. */
+/** The shortest wait in a group with limits. Its partitions request their shares only when a worker asks, so the first look may find nothing. */
 const LIMITED_WAIT_MS_MIN = 200;
 /** One request in this many ignores which broker has the highest priority, so that no job starves. */
 const FAIR_TURNS = 16;

@@ -15,7 +15,7 @@ async function clusterWithCalls(t: TestContext) {
   return { cluster, topic, calls };
 }
 
-test("a Take without a wait lets the partition borrow a share of the limits", async (t) => {
+test("a Take without a wait lets the partition request a share of the limits", async (t) => {
   const { cluster, topic, calls } = await clusterWithCalls(t);
   await topic.queue("group").create({ limits: { concurrency: 10 } });
   await cluster.clock.advance("1 second");

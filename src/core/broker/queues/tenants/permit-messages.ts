@@ -1,4 +1,4 @@
-/** The messages between the partitions of a group and its `TenantLender`. From feature level 9 on. */
+/** The messages between the partitions of a group and its `TenantAllocator`. From feature level 9 on. */
 import type { TenantLimits } from "../../../../base/queues/tenant-limits.js";
 
 /** Rows of numbers as doubles in base64. JSON takes several times as long for the ids of tenants. */
@@ -11,7 +11,7 @@ export interface TenantReport {
   readonly session: number;
   /** Counts the reports of a session from 0. A report is repeated unchanged until it is answered. */
   readonly sequence: number;
-  /** The term of the lender that has answered the previous report. */
+  /** The term of the allocator that has answered the previous report. The field has its released name. */
   readonly lender: number;
   /** The `signatureOf` the limits that the partition knows. */
   readonly limits: string;
@@ -26,7 +26,7 @@ export interface TenantReport {
 export interface TenantAnswer {
   /** The term of the controller. */
   readonly lender: number;
-  /** `unknown`: the partition must begin a new session. `closed`: the lender waits for other partitions. `more`: further permits did not fit. */
+  /** `unknown`: the partition must begin a new session. `closed`: the allocator waits for other partitions. `more`: further permits did not fit. */
   readonly status: "unknown" | "closed" | "open" | "more";
   /** A tenant and its further permits, or `RECALL`. */
   readonly permits: Rows;

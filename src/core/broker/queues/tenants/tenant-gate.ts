@@ -23,14 +23,14 @@ export interface GateOwner {
   wake(): void;
 }
 
-/** The reports to one lender. */
+/** The reports to one allocator. */
 interface Session {
   readonly id: number;
   sequence: number;
   unanswered: TenantReport | undefined;
   /** The tenants whose replicated times are not reported yet. */
   timed: Float64Array;
-  /** The number of claims that must be reported until the lender knows all running jobs. */
+  /** The number of claims that must be reported until the allocator knows all running jobs. */
   owedClaims: number;
 }
 
@@ -46,9 +46,9 @@ export class TenantGate implements TenantObserver {
   #limits: TenantLimits;
   #lanes: TenantLanes | undefined;
   #session: Session | undefined;
-  /** The tenants with lines that the lender may not know of. */
+  /** The tenants with lines that the allocator may not know of. */
   #unclaimed: Float64Array = NO_FLOAT64S;
-  #lender = 0;
+  #allocator = 0;
   /** The monotonic time until which permits may be used. */
   #validUntilMs = 0;
   #expectsAnswer = false;
@@ -70,7 +70,7 @@ export class TenantGate implements TenantObserver {
     return this.#ledger.changes + this.#paused.size + session.timed.length + this.#unclaimed.length > 0;
   }
 
-  /** Whether the lender may have permits or recalls for the partition. */
+  /** Whether the allocator may have permits or recalls for the partition. */
   get isWaiting(): boolean {
     return this.#lanes?.hasLines === true;
   }
@@ -79,7 +79,7 @@ export class TenantGate implements TenantObserver {
     return this.#state.size >= queueLimits.tenantsPerPartition;
   }
 
-  /** Returns new lanes. The lender learns that the former ones want nothing when its permits for them come back. */
+  /** Returns new lanes. The allocator learns that the former ones want nothing when its permits for them come back. */
   build(): TenantLanes {
     this.#ledger.giveBackAll();
     this.#lanes = new TenantLanes(this.#ledger, () => this.#isValid && !this.isFull);
@@ -128,7 +128,7 @@ export class TenantGate implements TenantObserver {
       term,
       session: session.id,
       sequence: session.sequence,
-      lender: this.#lender,
+      lender: this.#allocator,
       limits: signatureOf(this.#limits),
       isComplete: session.timed.length === 0 && session.owedClaims <= 0,
       times: packRows(times),
@@ -139,9 +139,9 @@ export class TenantGate implements TenantObserver {
 
   answered(report: TenantReport, { lender, status, permits }: TenantAnswer, validUntilMs: number): void {
     const session = this.#session;
-    // A former controller may not know yet that another one lends.
-    if (session?.unanswered !== report || lender < this.#lender) return;
-    this.#lender = lender;
+    // A former controller may not know yet that another one allocates.
+    if (session?.unanswered !== report || lender < this.#allocator) return;
+    this.#allocator = lender;
     if (status === "unknown") return this.#endSession();
     session.unanswered = undefined;
     session.sequence += 1;

@@ -117,7 +117,7 @@ export class TenantLanes extends JobLanes {
     return count;
   }
 
-  /** Must be called when the lender has decided on the sorted jobs. Those without a permit then leave the window. Returns whether `sort` has work. */
+  /** Must be called when the allocator has decided on the sorted jobs. Those without a permit then leave the window. Returns whether `sort` has work. */
   widen(): boolean {
     let hasWork = false;
     for (let priority = 0; priority <= queueLimits.priority; priority++) {

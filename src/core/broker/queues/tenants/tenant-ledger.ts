@@ -18,7 +18,7 @@ export class TenantLedger {
     return this.#rows.get(this.#rows.first(tenant), Count.permits);
   }
 
-  /** Changes a count in a way that the lender knows already, or need not know. */
+  /** Changes a count in a way that the allocator knows already, or need not know. */
   adjust(tenant: number, count: number, by: number): void {
     this.#rows.raise(this.#rows.firstOrAdd(tenant), count, by);
   }

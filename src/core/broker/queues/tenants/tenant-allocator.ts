@@ -1,8 +1,8 @@
 import { Fifo } from "../../../../base/algorithms/fifo.js";
 import type { Clock } from "../../../../base/ports.js";
 import type { TenantLimits } from "../../../../base/queues/tenant-limits.js";
-import { LOAN_MS } from "../limit-borrower.js";
-import { FORGOTTEN_MS } from "../limit-lender.js";
+import { FORGOTTEN_MS } from "../limit-allocator.js";
+import { ALLOCATION_MS } from "../limit-requester.js";
 import { packRows, RECALL, readRows, roomFor, signatureOf, type TenantAnswer, type TenantReport } from "./permit-messages.js";
 import { Turn, takeTurn } from "./take-turn.js";
 import { TenantRates } from "./tenant-rates.js";
@@ -27,13 +27,13 @@ interface Account extends Pick<TenantReport, "partition" | "term" | "session"> {
   readonly recalls: Set<number>;
 }
 
-type LenderClock = Pick<Clock, "monotonicMs" | "wallMs" | "calendar">;
+type AllocatorClock = Pick<Clock, "monotonicMs" | "wallMs" | "calendar">;
 
 /** Hands out the permits of one group's tenants. The controller has one for each term and each setting of the limits. Performs no IO. */
-export class TenantLender {
+export class TenantAllocator {
   readonly term: number;
   readonly signature: string;
-  readonly #clock: LenderClock;
+  readonly #clock: AllocatorClock;
   readonly #concurrency: number;
   readonly #rates: TenantRates;
   readonly #claims = new TenantTable(Int32Array, Claim);
@@ -49,7 +49,7 @@ export class TenantLender {
   /** The claims before this row may be obsolete, or may wait for permits that are free. */
   #unreviewed = 0;
 
-  constructor(term: number, limits: TenantLimits, clock: LenderClock) {
+  constructor(term: number, limits: TenantLimits, clock: AllocatorClock) {
     this.term = term;
     this.signature = signatureOf(limits);
     this.#clock = clock;
@@ -64,7 +64,7 @@ export class TenantLender {
     return this.#claims.size + this.#rates.size;
   }
 
-  lend(partitions: number, reports: readonly TenantReport[]): TenantAnswer[] {
+  allocate(partitions: number, reports: readonly TenantReport[]): TenantAnswer[] {
     const { calendar } = this.#clock;
     this.#nowMs = this.#clock.monotonicMs() - this.#createdMs;
     this.#rates.advance(calendar === undefined ? this.#nowMs : this.#clock.wallMs() - this.#createdWallMs);
@@ -89,7 +89,7 @@ export class TenantLender {
   #receive(report: TenantReport): Account | undefined {
     const account = report.limits === this.signature ? this.#accountOf(report) : undefined;
     if (account === undefined || (report.sequence !== account.sequence && report.sequence !== account.sequence + 1)) return undefined;
-    // Another lender may have answered the first report too, so only the second one shows that the partition follows this lender.
+    // Another allocator may have answered the first report too, so only the second one shows that the partition follows this allocator.
     const isComplete = report.isComplete && report.sequence > 0;
     if (isComplete !== account.isComplete || this.#isSilent(account)) this.#unreviewed = Number.POSITIVE_INFINITY;
     account.reportedMs = this.#nowMs;
@@ -236,7 +236,7 @@ export class TenantLender {
   }
 
   #isSilent({ reportedMs }: Account): boolean {
-    return this.#nowMs - reportedMs >= LOAN_MS;
+    return this.#nowMs - reportedMs >= ALLOCATION_MS;
   }
 
   /** Returns undefined for the claim of a former session. */

@@ -3,13 +3,13 @@ import { isLimited } from "../../../base/queues/queue-settings.js";
 import type { QueueGroupInfo } from "../../cluster/queue-info.js";
 import type { Dispatcher } from "./dispatch/dispatcher.js";
 import type { QueueServices } from "./queue-services.js";
-import type { Demand, Loan } from "./queues-port.js";
+import type { Allocation, Demand } from "./queues-port.js";
 
 /** The pauses between two reports: while jobs wait or run, and otherwise. */
 const BUSY_MS = 25;
 const IDLE_MS = 1_000;
-/** A loan is used for at most this time after its request was sent. `LimitLender` relies on it. */
-export const LOAN_MS = 2_000;
+/** An allocation is used for at most this time after its request was sent. `LimitAllocator` relies on it. */
+export const ALLOCATION_MS = 2_000;
 /** Workers that poll count as present for this time after their last request. */
 const DEMAND_MS = 2_000;
 
@@ -19,8 +19,8 @@ interface LimitedQueue {
   readonly hasDemand: boolean;
 }
 
-/** Tells the controller regularly what the partitions of one group on this broker need of the group's limits, and gives them the shares that it lends. */
-export class LimitBorrower {
+/** Tells the controller regularly what the partitions of one group on this broker need of the group's limits, and gives them the shares that it allocates. */
+export class LimitRequester {
   readonly #queue: LimitedQueue;
   readonly #services: QueueServices;
   #next: { readonly timer: Timer; readonly isIdle: boolean } | undefined;
@@ -63,15 +63,15 @@ export class LimitBorrower {
     const dispatchers = [...this.#queue.dispatchers.values()];
     if (dispatchers.length === 0 || !isLimited(this.#queue.info.settings)) return;
     const { clock, queueCluster, logger } = this.#services;
-    const untilMs = clock.monotonicMs() + LOAN_MS;
+    const untilMs = clock.monotonicMs() + ALLOCATION_MS;
     this.#reports += 1;
     const demands = dispatchers.map((dispatcher) => this.#demandOf(dispatcher));
     this.#isAsking = true;
     queueCluster()
-      .borrow(this.#queue.info.id, demands)
+      .requestAllocations(this.#queue.info.id, demands)
       .then(
-        (loans) => this.#adopt(dispatchers, loans, untilMs),
-        (error: unknown) => logger.debug({ group: this.#queue.info.name, error }, "no share of the group's limits was lent; asking again"),
+        (allocations) => this.#adopt(dispatchers, allocations, untilMs),
+        (error: unknown) => logger.debug({ group: this.#queue.info.name, error }, "no share of the group's limits was allocated; asking again"),
       )
       .finally(() => {
         this.#isAsking = false;
@@ -103,11 +103,11 @@ export class LimitBorrower {
     };
   }
 
-  #adopt(dispatchers: readonly Dispatcher[], loans: readonly Loan[], untilMs: number): void {
+  #adopt(dispatchers: readonly Dispatcher[], allocations: readonly Allocation[], untilMs: number): void {
     const { clock } = this.#services;
     const leftMs = untilMs - clock.monotonicMs();
     if (leftMs <= 0 || this.#isStopped) return;
-    const byPartition = new Map(loans.map((loan) => [loan.partition, loan]));
+    const byPartition = new Map(allocations.map((allocation) => [allocation.partition, allocation]));
     for (const dispatcher of dispatchers) {
       const { running = 0, starts = 0 } = byPartition.get(dispatcher.partition.partition) ?? {};
       Object.assign(dispatcher.allowance, { running, starts });

@@ -1,10 +1,10 @@
 import { highestOf, PriorityShare } from "../../../base/queues/priority-share.js";
 import type { QueueSettings } from "../../../base/queues/queue-settings.js";
-import { LOAN_MS } from "./limit-borrower.js";
-import type { Demand, Loan } from "./queues-port.js";
+import { ALLOCATION_MS } from "./limit-requester.js";
+import type { Allocation, Demand } from "./queues-port.js";
 
 /** A partition that has not reported for this time wants nothing. */
-const SILENT_MS = LOAN_MS;
+const SILENT_MS = ALLOCATION_MS;
 /** After this time without a report, the jobs of a partition no longer count. It has no leader then, and must not stop the others forever. */
 export const FORGOTTEN_MS = 30_000;
 /** The time for which the division of the limit between partitions that want more than their share stays the same. */
@@ -15,27 +15,27 @@ const BURST_MS = 100;
 interface Account {
   demand: Demand;
   reportedMs: number;
-  /** The number of jobs that may run in the partition, as far as the lender knows. */
+  /** The number of jobs that may run in the partition, as far as the allocator knows. */
   held: number;
   /** The starts that the next report of the partition gets. */
   starts: number;
 }
 
 /**
- * Divides the limits of one group between its partitions. The controller has one for each term. It keeps no state on disk: a new one lends nothing until every
+ * Divides the limits of one group between its partitions. The controller has one for each term. It keeps no state on disk: a new one allocates nothing until every
  * partition has reported what it holds. Performs no IO.
  */
-export class LimitLender {
-  /** Identifies this lender's call to `Calendar.wakeAt`. It has nothing to do, because partitions that want starts report regularly. */
+export class LimitAllocator {
+  /** Identifies this allocator's call to `Calendar.wakeAt`. It has nothing to do, because partitions that want starts report regularly. */
   readonly stopClock = (): void => undefined;
   readonly #accounts = new Map<number, Account>();
   readonly #createdMs: number;
   readonly #share = new PriorityShare();
   #starts = 1;
   #refilledMs: number;
-  /** The last start under an earlier lender, in the time of the rate. */
+  /** The last start under an earlier allocator, in the time of the rate. */
   #earlierStartMs = Number.NEGATIVE_INFINITY;
-  /** The time for which that start still holds back the first one of this lender. */
+  /** The time for which that start still holds back the first one of this allocator. */
   #waitMs = 0;
   /** The partition that has got the last start of each priority. */
   readonly #lastServed = new Map<number, number>();
@@ -46,8 +46,8 @@ export class LimitLender {
   }
 
   /** `rateNowMs` is the time by which the rate is measured. It differs from `nowMs` only in a test cluster. */
-  lend(settings: QueueSettings, partitions: number, demands: readonly Demand[], nowMs: number, rateNowMs = nowMs): Loan[] {
-    // A report of a former leader, or one that arrives after its deadline, would free what the partition has borrowed since.
+  allocate(settings: QueueSettings, partitions: number, demands: readonly Demand[], nowMs: number, rateNowMs = nowMs): Allocation[] {
+    // A report of a former leader, or one that arrives after its deadline, would free what the partition was allocated since.
     const current = demands.filter((demand) => isNewer(demand, this.#accounts.get(demand.partition)?.demand));
     for (const demand of current) {
       const isFirst = !this.#accounts.has(demand.partition);
@@ -79,7 +79,7 @@ export class LimitLender {
     });
   }
 
-  /** Returns how much time may pass until the next call to `lend` without the loss of a start. */
+  /** Returns how much time may pass until the next call to `allocate` without the loss of a start. */
   pauseMs({ rateMax, ratePeriodMs }: QueueSettings): number {
     return Math.max(BURST_MS, Math.ceil(this.#waitMs), Math.ceil(((1 - this.#starts) * ratePeriodMs) / rateMax));
   }

@@ -1,6 +1,6 @@
 import type { Timer } from "../../../../base/ports.js";
 import type { QueueGroupInfo } from "../../../cluster/queue-info.js";
-import { LOAN_MS } from "../limit-borrower.js";
+import { ALLOCATION_MS } from "../limit-requester.js";
 import type { QueueServices } from "../queue-services.js";
 import { roomFor, type TenantAnswer, type TenantReport } from "./permit-messages.js";
 import type { TenantGate } from "./tenant-gate.js";
@@ -14,7 +14,7 @@ interface GatedQueue {
 }
 
 /** Carries the reports of one group's partitions on this broker to the controller, one request at a time, and brings back the permits. */
-export class TenantBorrower {
+export class TenantRequester {
   readonly #queue: GatedQueue;
   readonly #services: QueueServices;
   #next: { readonly timer: Timer; readonly pauseMs: number } | undefined;
@@ -68,7 +68,7 @@ export class TenantBorrower {
       allRows += rows;
       return report;
     });
-    const untilMs = clock.monotonicMs() + LOAN_MS;
+    const untilMs = clock.monotonicMs() + ALLOCATION_MS;
     const adopt = (answers: readonly TenantAnswer[]): void => {
       this.#hasFailed = answers.some(({ status }) => status === "unknown");
       if (answers.some(({ permits }) => permits !== "")) this.#servedMs = clock.monotonicMs();
@@ -76,10 +76,10 @@ export class TenantBorrower {
     };
     const fail = (error: unknown): void => {
       this.#hasFailed = true;
-      logger.debug({ group: this.#queue.info.name, error }, "no permits for tenants were lent; asking again");
+      logger.debug({ group: this.#queue.info.name, error }, "no permits for tenants were allocated; asking again");
     };
     void queueCluster()
-      .borrowPermits(this.#queue.info.id, reports)
+      .requestPermits(this.#queue.info.id, reports)
       .then(adopt, fail)
       .finally(() => {
         this.#isAsking = false;
