@@ -2,4 +2,4 @@
 import "./build.mjs";
 
 process.argv.splice(2, 0, "dev");
-await import("../dist/src/cli/program/main.js");
+await import("../dist/package/main.js");

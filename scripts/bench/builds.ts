@@ -9,7 +9,7 @@ import { printMessage } from "../../src/cli/output/print.js";
 export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const CACHE = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quire");
 
-/** The public entry points of a build. Scenarios use nothing else of it, because its other files may have moved. */
+/** The entry points that a build ships. Scenarios use nothing else of it, because its other files may have moved. */
 export interface Build {
   /** The path of its command line. */
   readonly program: string;
@@ -25,10 +25,9 @@ export type Client = typeof import("../../src/client/index.js");
 /** @param folder a checkout after `npm run build` */
 export function buildIn(folder: string): Build {
   const { bin, exports } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
-  // The modules instead of the chunks of the package, because profiles find functions by the names of their files.
-  const program = ["dist/src/cli/program/", "dist/src/cli/"].map((modules) => resolve(folder, bin.quire.replace("dist/package/", modules))).find(existsSync);
-  if (program === undefined) throw new Error(`${folder} is not built; run npm run build there`);
-  const urlOf = (entry: string): string => pathToFileURL(resolve(folder, exports[entry]?.types.replace(/\.d\.ts$/, ".js") ?? entry)).href;
+  const program = resolve(folder, bin.quire);
+  if (!existsSync(program)) throw new Error(`${folder} is not built; run npm run build there`);
+  const urlOf = (entry: string): string => pathToFileURL(resolve(folder, exports[entry]?.default ?? entry)).href;
   return { program, node: process.execPath, client: urlOf("."), testing: urlOf("./testing") };
 }
 

@@ -3,9 +3,11 @@
  * their code instead of reading counters. A count that a program does not allow is left out.
  */
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import type { Http2Stream } from "node:http2";
 import { Session } from "node:inspector/promises";
+import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { GCProfiler, getHeapStatistics } from "node:v8";
 import { isMainThread } from "node:worker_threads";
@@ -25,9 +27,11 @@ function counter(name: keyof ProbeSteps): (more: number) => void {
   };
 }
 
-/** Returns a variable that a module does not export. The inspector finds it in the scopes of an exported function. */
+/** Returns a variable of a module. If it is not exported, the inspector finds it in the scopes of an exported function. */
 async function variableOf(module: URL, name: string): Promise<unknown> {
-  const exported = Object.values(await import(module.href)).find((value) => typeof value === "function");
+  const values = await import(module.href);
+  if (name in values) return values[name];
+  const exported = Object.values(values).find((value) => typeof value === "function");
   const inspected = { exported, found: undefined };
   Object.assign(globalThis, { inspected });
   const session = new Session();
@@ -43,9 +47,12 @@ async function variableOf(module: URL, name: string): Promise<unknown> {
 }
 
 async function countEntries(): Promise<void> {
-  const bundle = new URL("../node/broker-bundle.js", pathToFileURL(process.argv[1] ?? ""));
-  if (!existsSync(bundle)) return;
-  const { prototype } = ((await variableOf(bundle, "SegmentedLog")) ?? {}) as { prototype?: Log };
+  const folder = dirname(process.argv[1] ?? "");
+  const chunks = Object.keys(createRequire(import.meta.url).cache).filter((file) => dirname(file) === folder);
+  // Release 0.2.0 has a bundle instead of chunks.
+  const file = [...chunks, join(folder, "../node/broker-bundle.js")].find((each) => existsSync(each) && readFileSync(each).includes("SegmentedLog = class"));
+  if (file === undefined) return;
+  const { prototype } = ((await variableOf(pathToFileURL(file), "SegmentedLog")) ?? {}) as { prototype?: Log };
   if (prototype === undefined) return;
   const { append } = prototype;
   let add: ((more: number) => void) | undefined;
@@ -57,7 +64,7 @@ async function countEntries(): Promise<void> {
   };
 }
 
-/** A broker has loaded its bundle when it sends its first message. */
+/** A broker has loaded its code when it sends its first message. */
 function onFirstWrite(): void {
   unsubscribe(PROBE_CHANNELS.write, onFirstWrite);
   void countEntries();

@@ -2,7 +2,6 @@
 import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import { readManifest, root } from "../lib/project.mjs";
-import { placedAmong } from "./bundles.mjs";
 import { writeConsolePage } from "./console-page.mjs";
 import { filesIn, keepOnly, write } from "./files.mjs";
 import * as generate from "./generate.mjs";
@@ -31,7 +30,7 @@ export async function buildAll({ checksTypes }) {
   await together([
     buildModules(stages, sources, protos),
     checksTypes && stages.run("types", sources, checkTypes),
-    stages.run("declarations", ofPackage, () => writeDeclarations(ofPackage)),
+    stages.run("declarations", ofPackage, writeDeclarations),
     stages.run("descriptor-sets", [...protos, "proto/buf.yaml"], generate.writeDescriptorSets),
     stages.run("console-page", ofPage, writeConsolePage),
     stages.run("libraries", [], writeLibraries),
@@ -54,18 +53,12 @@ async function buildModules(stages, sources, protos) {
   ]);
   // npm makes only today's program executable.
   for (const program of FORMER_PROGRAMS) chmodSync(join(root, program), 0o755);
-  // The code of the package also depends on the declarations of the bundles.
-  const inputs = [...written.flat(), ...sources].filter((file) => /^dist\/src\/.*\.js$|^src\/.*\.d\.ts$/.test(file));
-  // Each bundler looks for the files of the one before it.
-  await stages.run("bundles", inputs, async () => {
-    const placed = placedAmong(inputs);
-    return [await generate.writeMemberThread(), await generate.writeBundles(placed), await writePackageCode(placed)].flat();
-  });
+  const compiled = written.flat().filter((file) => file.startsWith("dist/src/") && file.endsWith(".js"));
+  await stages.run("package", compiled, async () => [...(await generate.writeMemberThread()), ...(await writePackageCode())]);
 }
 
-/** @param {readonly string[]} placed */
-async function writePackageCode(placed) {
-  const { files } = await packageCode(readManifest(), { placed, libraries: LIBRARIES_OF_QUIRE });
+async function writePackageCode() {
+  const { files } = await packageCode(readManifest(), { libraries: LIBRARIES_OF_QUIRE });
   const written = [...files].map(([path, text]) => write(path, text));
   return keepOnly(written, PACKAGE_FOLDER);
 }

@@ -2,7 +2,6 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { root, startTool } from "../lib/project.mjs";
-import { bundleBroker, bundleClient, bundleTesting } from "./bundles.mjs";
 import { filesIn, keepOnly, write } from "./files.mjs";
 
 const PUBLIC_FILES = [
@@ -77,12 +76,6 @@ export function writeGoogleFiles() {
   return [write(dist("client/registry/google-files.js"), `/*!\n${read("LICENSE")}*/\n${lines.join("")}`)];
 }
 
-/** @param {readonly string[]} placed */
-export async function writeBundles(placed) {
-  const bundles = await Promise.all([bundleBroker(placed), bundleClient(placed), bundleTesting(placed)]);
-  return bundles.flat().map(({ path, text }) => write(path, text));
-}
-
 export async function writeMemberThread() {
   return [write(dist("client/consume/member-thread-program.js"), await memberThreadModule({ containsLibraries: false }))];
 }
@@ -107,10 +100,11 @@ export async function memberThreadModule({ containsLibraries }) {
     packages: containsLibraries ? "bundle" : "external",
     // grpc-js loads it for two services of its own that this thread does not use.
     external: ["@grpc/proto-loader"],
+    // The `require` of evaluated code would search from the working directory.
+    banner: { js: "((require) => {" },
+    footer: { js: '})(require("node:module").createRequire(require("node:worker_threads").workerData));' },
   });
-  // The `require` of evaluated code would search from the working directory.
-  const program = `((require) => {${outputFiles[0]?.text}})(require("node:module").createRequire(require("node:worker_threads").workerData));`;
-  return `export const program = ${JSON.stringify(program)};\nexport const location = () => import.meta.url;\n`;
+  return `export const program = ${JSON.stringify(outputFiles[0].text)};\nexport const location = () => import.meta.url;\n`;
 }
 
 /**

@@ -1,67 +1,77 @@
 // Creates the code that a package ships: chunks that contain each module once. README.md explains their formats.
-import { readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
-import { basename, dirname, join, relative, sep } from "node:path";
+import { basename } from "node:path";
 import { root } from "../lib/project.mjs";
 import { libraryOf } from "./libraries.mjs";
-import { asCommonJs, asEntryModule, asModule } from "./link-chunk.mjs";
 
 export const PACKAGE_FOLDER = "dist/package";
-const FILE_BESIDE = /new URL\("(\.[^"]+)", import\.meta\.url\)/g;
+
+/** The modules that run as a process or thread, or that Node preloads. Each keeps its file name. */
+const PROGRAMS = [
+  "cli/program/quire",
+  "cli/program/main",
+  "console/server/console-thread",
+  "tools/bench/probes/probe-program",
+  "tools/bench/workers/worker-program",
+];
 
 /**
  * Returns the text of each file by its path, and the names of the packages that these files import.
  *
  * @param {{ exports: object, bin?: object, dependencies: object, peerDependencies: object }} manifest
  * @param {object} contents
- * @param {readonly string[]} contents.placed the compiled modules that find files relative to their own place
  * @param {readonly string[]} contents.libraries the libraries that the package contains
  * @param {string} [contents.memberThread] replaces the text of member-thread-program.js
  */
-export async function packageCode(manifest, { placed, libraries, memberThread }) {
+export async function packageCode(manifest, { libraries, memberThread }) {
+  const { asCommonJs, asModule, withSpecifiers } = await import("./chunk-formats.mjs");
   const entries = Object.values(manifest.exports).flatMap(({ types, require }) =>
-    require === undefined ? [] : [{ in: types.replace(/\.d\.ts$/, ".js"), out: basename(require, ".cjs") }],
+    require === undefined ? [] : [{ in: `${types.slice(0, -".d.ts".length)}.js`, out: basename(require, ".cjs") }],
   );
-  const programs = manifest.bin === undefined ? [] : ["dist/src/cli/program/quire.js", ...new Set(placed.flatMap(programsOf))];
-  const chunks = await split([...entries, ...programs.map((file) => ({ in: file, out: basename(file, ".js") }))], placed, memberThread);
+  const programs = manifest.bin === undefined ? [] : PROGRAMS.map((module) => ({ in: `dist/src/${module}.js`, out: basename(module) }));
+  const chunks = await split([...entries, ...programs], memberThread);
 
   const commonJs = new Set(entries.map(({ out }) => `./${out}.js`));
   // Iterating a set includes the elements that are added meanwhile.
   for (const name of commonJs) for (const specifier of chunks.get(name).imported) if (chunks.has(specifier)) commonJs.add(specifier);
+  const renamed = (/** @type {string} */ specifier) => (commonJs.has(specifier) ? `./${basename(specifier, ".js")}.cjs` : specifier);
+  const requireOwn = (/** @type {string} */ specifier) => {
+    if (commonJs.has(specifier)) return `require("${renamed(specifier)}")`;
+    const library = libraryOf(specifier, libraries);
+    return library && `require("../libraries/${library}.cjs")["${specifier}"]()`;
+  };
 
-  const files = new Map(entries.map(({ out }) => [`${PACKAGE_FOLDER}/${out}.js`, asEntryModule(out, chunks.get(`./${out}.js`), manifest.peerDependencies)]));
-  for (const [name, { text, imported }] of chunks) {
-    const stem = `${PACKAGE_FOLDER}/${basename(name, ".js")}`;
-    if (commonJs.has(name)) files.set(`${stem}.cjs`, asCommonJs(text, { imported, commonJs, libraries }));
-    else files.set(`${stem}.js`, asModule(text, { imported, commonJs, libraries }));
+  const files = new Map();
+  for (const [name, { text }] of chunks) files.set(pathOf(renamed(name)), (commonJs.has(name) ? asCommonJs : asModule)(text, requireOwn));
+  for (const { out } of entries) {
+    const { text, imported, exported } = chunks.get(`./${out}.js`);
+    // `require` of an ES module such as Nest 12 fails while an `import()` is loading that module, so an entry point that imports a framework keeps its code.
+    const importsFramework = imported.some((specifier) => specifier in manifest.peerDependencies);
+    files.set(pathOf(`${out}.js`), importsFramework ? withSpecifiers(text, renamed) : `export { ${exported.join(", ")} } from "./${out}.cjs";\n`);
   }
 
   const foreign = [...chunks.values()]
-    .flatMap(({ imported }) => [...imported])
+    .flatMap(({ imported }) => imported)
     .filter((each) => !chunks.has(each) && !isBuiltin(each) && !libraryOf(each, libraries));
   const missing = foreign.find((each) => !(packageOf(each) in { ...manifest.dependencies, ...manifest.peerDependencies }));
   if (missing !== undefined) throw new Error(`src imports ${missing}; add it to the dependencies in package.json, or to scripts/build/libraries.mjs`);
   return { files, packages: new Set(foreign.map(packageOf)) };
 }
 
-/** @param {string} specifier */
-const packageOf = (specifier) => /^(@[^/]+\/)?[^/]+/.exec(specifier)[0];
+/** @param {string} chunk */
+const pathOf = (chunk) => `${PACKAGE_FOLDER}/${basename(chunk)}`;
 
-/** Returns the modules that a module starts as a process or thread. @param {string} file */
-const programsOf = (file) =>
-  [...readFileSync(file, "utf8").matchAll(FILE_BESIDE)].flatMap(([, path]) => (path.endsWith(".js") ? [join(dirname(file), path)] : []));
+/** @param {string} specifier */
+const packageOf = (specifier) => specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
 
 /**
- * Returns the chunks by the specifiers with which they import each other.
+ * Returns the chunks as ES modules, by the specifiers with which they import each other.
  *
  * @param {{ in: string, out: string }[]} entryPoints
- * @param {readonly string[]} placed
  * @param {string | undefined} memberThread
  */
-async function split(entryPoints, placed, memberThread) {
+async function split(entryPoints, memberThread) {
   const { build } = await import("esbuild");
-  // A narrow filter, because each call of a plugin is a round trip between two processes.
-  const isPlaced = new RegExp(`[/\\\\](${placed.map((file) => basename(file)).join("|")})$`);
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
     entryPoints,
@@ -74,38 +84,11 @@ async function split(entryPoints, placed, memberThread) {
     packages: "external",
     write: false,
     metafile: true,
-    plugins: [
-      { name: "no inner bundles", setup: (bundler) => bundler.onLoad({ filter: /-bundle\.js$/ }, declarationOf) },
-      { name: "member thread", setup: (bundler) => bundler.onLoad({ filter: /member-thread-program\.js$/ }, () => ({ contents: memberThread })) },
-      { name: "new place", setup: (bundler) => bundler.onLoad({ filter: isPlaced }, withNewPlace) },
-    ],
+    plugins: [{ name: "member thread", setup: (bundler) => bundler.onLoad({ filter: /member-thread-program\.js$/ }, () => ({ contents: memberThread })) }],
   });
   const chunks = outputFiles.map(({ path, text }) => {
-    const { imports, exports } = metafile.outputs[`${PACKAGE_FOLDER}/${basename(path)}`];
-    const imported = new Set(imports.map((each) => (each.external ? each.path : `./${basename(each.path)}`)));
-    return [`./${basename(path)}`, { text, imported, exported: exports }];
+    const { imports, exports } = metafile.outputs[pathOf(path)];
+    return [`./${basename(path)}`, { text, imported: imports.map((each) => (each.external ? each.path : `./${basename(each.path)}`)), exported: exports }];
   });
   return new Map(chunks);
-}
-
-/**
- * Replaces a generated bundle with its declaration, which exports the same from the original modules. Otherwise they would be included twice.
- *
- * @param {import("esbuild").OnLoadArgs} loaded
- */
-function declarationOf({ path }) {
-  const declaration = join(root, relative(join(root, "dist"), path)).replace(/\.js$/, ".d.ts");
-  return { contents: readFileSync(declaration, "utf8"), resolveDir: dirname(path) };
-}
-
-/**
- * Makes the paths in a module relative to the chunks. Programs are among the chunks, and other files stay in their places.
- *
- * @param {import("esbuild").OnLoadArgs} loaded
- */
-function withNewPlace({ path }) {
-  const moved = (/** @type {string} */ target) =>
-    target.endsWith(".js") ? `./${basename(target)}` : relative(join(root, PACKAGE_FOLDER), join(dirname(path), target)).replaceAll(sep, "/");
-  const contents = readFileSync(path, "utf8").replace(FILE_BESIDE, (_all, target) => `new URL("${moved(target)}", import.meta.url)`);
-  return { contents, resolveDir: dirname(path) };
 }

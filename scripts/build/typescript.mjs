@@ -1,5 +1,6 @@
 // The three runs of tsc. They are separate because the JavaScript takes the least time, and most commands need no type check.
-import { readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join, posix } from "node:path";
 import { readManifest, root, startTool } from "../lib/project.mjs";
 import { filesIn, write } from "./files.mjs";
@@ -29,33 +30,25 @@ export async function writeJavaScript(modules, isUnchanged) {
   return modules.flatMap(outputsOf);
 }
 
-/**
- * Writes the declarations for the package, without the parts that are marked as internal.
- *
- * @param {readonly string[]} sources
- */
-export async function writeDeclarations(sources) {
-  // tsc adds the modules that these import.
-  const modules = sources.filter((file) => isForNode(file) && /^src\/(base|client|testing|wire)\//.test(file));
-  await emit("declarations", modules, { declaration: true, emitDeclarationOnly: true, stripInternal: true });
-  // With this line, TypeScript would refuse a client of `quiremq/testing` where a service expects one of `quiremq-client`.
-  for (const file of publicDeclarations(readManifest().exports)) write(file, readFileSync(join(root, file), "utf8").replace(/^ *#private;\r?\n/gm, ""));
-  return modules.map((source) => outputOf(source, ".d.ts"));
+/** Writes the declarations that the entry points need, without the parts that are marked as internal. The package ships every declaration in `dist/src`. */
+export async function writeDeclarations() {
+  const { publicDeclarations } = await import("./public-declarations.mjs");
+  const entryPoints = declarationsOf(readManifest().exports);
+  const sources = entryPoints.map((file) => `${posix.relative("dist", file).slice(0, -".d.ts".length)}.ts`);
+  // tsc also declares every module that only the code of an entry point imports, such as the broker.
+  const folder = mkdtempSync(join(tmpdir(), "quire-declarations-"));
+  try {
+    await emit("declarations", sources, { declaration: true, emitDeclarationOnly: true, stripInternal: true, outDir: join(folder, "dist") });
+    const written = [...publicDeclarations(entryPoints, folder)].map(([file, text]) => write(file, text));
+    for (const file of filesIn("dist/src")) if (file.endsWith(".d.ts") && !written.includes(file)) rmSync(join(root, file));
+    return written;
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
 }
 
-/**
- * Returns the declarations of the entry points, and all that they import.
- *
- * @param {Record<string, { types?: string }>} exports
- */
-export function publicDeclarations(exports) {
-  const files = new Set(Object.values(exports).flatMap(({ types }) => (types === undefined ? [] : [posix.normalize(types)])));
-  for (const file of files) {
-    const imports = readFileSync(join(root, file), "utf8").matchAll(/(?:from |import[ (])"(\.[^"]+)\.js"/g);
-    for (const [, stem] of imports) files.add(posix.join(posix.dirname(file), `${stem}.d.ts`));
-  }
-  return files;
-}
+/** @param {Record<string, { types?: string }>} exports */
+export const declarationsOf = (exports) => Object.values(exports).flatMap(({ types }) => types ?? []);
 
 export async function checkTypes() {
   await startTool("tsc", ["--project", "."]);

@@ -6,7 +6,8 @@ import { write } from "../build/files.mjs";
 import { memberThreadModule } from "../build/generate.mjs";
 import { libraryFiles } from "../build/libraries.mjs";
 import { packageCode } from "../build/package-code.mjs";
-import { publicDeclarations } from "../build/typescript.mjs";
+import { publicDeclarations } from "../build/public-declarations.mjs";
+import { declarationsOf } from "../build/typescript.mjs";
 import { readManifest, root, run } from "../lib/project.mjs";
 
 const CLIENT_NAME = "quiremq-client";
@@ -25,7 +26,7 @@ export async function packClient(destination) {
   const { version, license, type, engines, main, types, typesVersions, dependencies, peerDependencies, ...whole } = readManifest();
   const exports = pick(whole.exports, (path) => CLIENT_EXPORTS.includes(path));
   const memberThread = await memberThreadModule({ containsLibraries: true });
-  const { files, packages } = await packageCode({ exports, dependencies, peerDependencies }, { placed: [], libraries: CLIENT_LIBRARIES, memberThread });
+  const { files, packages } = await packageCode({ exports, dependencies, peerDependencies }, { libraries: CLIENT_LIBRARIES, memberThread });
   // Strict package managers let the client import an accelerator only if it is a peer.
   const peers = { ...peerDependencies, ...pick(dependencies, (name) => ACCELERATORS.includes(name)) };
   const manifest = {
@@ -43,10 +44,11 @@ export async function packClient(destination) {
     peerDependencies: peers,
     peerDependenciesMeta: Object.fromEntries(Object.keys(peers).map((name) => [name, { optional: true }])),
   };
+  const declarations = publicDeclarations(declarationsOf(exports), root);
   const folder = mkdtempSync(join(tmpdir(), "quire-client-"));
   process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
-  for (const [path, text] of [...files, ...(await libraryFiles(CLIENT_LIBRARIES))]) write(join(folder, path), text);
-  for (const path of ["LICENSE", ...publicDeclarations(exports)]) cpSync(join(root, path), join(folder, path));
+  for (const [path, text] of [...files, ...declarations, ...(await libraryFiles(CLIENT_LIBRARIES))]) write(join(folder, path), text);
+  cpSync(join(root, "LICENSE"), join(folder, "LICENSE"));
   cpSync(join(root, "scripts/release/client-readme.md"), join(folder, "README.md"));
   write(join(folder, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
   return pack(folder, manifest, destination);

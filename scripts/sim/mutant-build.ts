@@ -16,8 +16,6 @@ export class MutantBuild {
     this.folder = join(dirname(BUILT), `${basename(BUILT)}-mutant-${at}`);
     this.remove();
     for (const part of ["src", "test", "scripts"]) linkAll(join(BUILT, part), join(this.folder, part));
-    // The bundle of the in-memory cluster has its own copy of the correct code.
-    replaceFile(join(this.folder, "src/testing/testing-bundle.js"), 'export * from "./start-test-cluster.js";\n');
     for (const { file, find, replace } of edits) {
       const path = join(this.folder, file);
       const code = readFileSync(path, "utf8");

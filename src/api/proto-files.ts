@@ -1,9 +1,10 @@
 import { readFileSync } from "node:fs";
+import { packageFile } from "../base/package-file.js";
 import { ProtoReader } from "../wire/protobuf/proto-reader.js";
 import { bytesField } from "../wire/protobuf/tags.js";
 
 /** The `.proto` files of the public services and their imports, as `google.protobuf.FileDescriptorSet`s, which `buf` creates when the package is built. */
-const DESCRIPTOR_SETS = [new URL("./protocol.binpb", import.meta.url), new URL("./health.binpb", import.meta.url)];
+const DESCRIPTOR_SETS = [packageFile("dist/src/api/protocol.binpb"), packageFile("dist/src/api/health.binpb")];
 const FileDescriptorSet = { file: bytesField(1) } as const;
 const FileDescriptorProto = { name: bytesField(1), package: bytesField(2), dependency: bytesField(3) } as const;
 /** The fields of a file that contain its messages, enums and services. Each of these has its name in field 1. */

@@ -21,7 +21,7 @@ export function connect(brokers: Addresses, options?: Omit<ConnectOptions, "brok
 export function connect(options: ConnectOptions): Promise<Quire>;
 export async function connect(first: LooseOptions | Addresses, others?: Omit<ConnectOptions, "brokers">): Promise<Quire> {
   const given = snapshotOf((isAddresses(first) ? { ...others, brokers: first } : first) as ConnectOptions);
-  const client = await import("./client-bundle.js");
+  const client = await import("./connect.js");
   return await client.connect(given);
 }
 

@@ -10,7 +10,11 @@ const SEED = { value: 0, min: 0, max: Number.MAX_SAFE_INTEGER };
 /** Brokers take the time 0 for an unknown time. */
 const NOW = { value: 1, min: 1, max: Date.UTC(3000, 0) };
 
-/** Checks the options and starts a cluster. `index.ts` has the public function. */
+/**
+ * Starts a cluster in this process: the real brokers, with memory in place of disks and ports. Resolves when all brokers serve clients.
+ *
+ * @throws QuireError INVALID_SETTING if an option or a setting is invalid
+ */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   checkNames("startTestCluster", options, ["brokers", "seed", "now", "settings"]);
   // Fake timers may begin at 0.

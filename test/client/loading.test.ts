@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build } from "esbuild";
 import { connect } from "../../src/client/index.js";
+import { chunksLoadedBy, modulesIn } from "../support/chunks.js";
 import { startFakeCluster } from "../support/fake-broker.js";
 
 /** Returns the files and the packages that a compiled module of the client loads with static imports. */
@@ -31,9 +32,11 @@ test("importing the package loads a few files and no other package", async () =>
   assert.deepEqual(packages, []);
 });
 
-test("connecting loads a few files, and only packages without native code", async () => {
-  const { files, packages } = await importsOf("client-bundle.js");
-  assert.ok(files.length <= 10, files.join(" "));
+test("connecting loads about a hundred chunks, and only packages without native code", async () => {
+  const chunks = chunksLoadedBy('require("quiremq").connect({ unknown: true }).catch(() => {})');
+  assert.ok(chunks.flatMap(modulesIn).includes("client/connect"));
+  assert.ok(chunks.length <= 120, `${chunks.length} chunks`);
+  const { packages } = await importsOf("connect.js");
   assert.deepEqual(packages, ["@grpc/grpc-js", "fastest-levenshtein", "protobufjs"]);
 });
 

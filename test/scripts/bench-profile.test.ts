@@ -1,38 +1,39 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { pathToFileURL } from "node:url";
 import { sum, timeCosts } from "../../scripts/bench/profile/attribute.js";
 import { formatReport } from "../../scripts/bench/profile/format-report.js";
 import { ByteCounter } from "../../scripts/bench/profile/probe/byte-counter.js";
 import { countBuffers } from "../../scripts/bench/profile/probe/count-buffers.js";
-import { WRAPPERS, withWrappers } from "../../scripts/bench/profile/probe/loader-hooks.js";
 import type { Recorded, Recordings, ThreadTime } from "../../scripts/bench/profile/probe/probe-messages.js";
 import { parseThreadTime } from "../../scripts/bench/profile/probe/thread-times.js";
+import { withWrappers } from "../../scripts/bench/profile/probe/wrap-functions.js";
 import { createReport } from "../../scripts/bench/profile/report.js";
 import { type Frame, SourceFiles } from "../../scripts/bench/profile/source-files.js";
 import { siteOf, stageOf } from "../../scripts/bench/profile/stages.js";
+import { chunkWith } from "../support/chunks.js";
 
 /** Each frame is "name file", innermost first. */
 const stackOf = (...frames: string[]): Frame[] => frames.map((frame) => ({ name: frame.split(" ")[0] ?? "", file: frame.split(" ")[1] ?? "" }));
-const built = (path: string): URL => new URL(`../../src/${path}`, import.meta.url);
 const ARRIVAL = ["write npm:@grpc/grpc-js/stream-decoder.js", "onStreamRead node:internal/stream_base_commons"];
 
 test("the innermost function with a rule gives the stage, and shared code belongs to its caller", () => {
-  const produce = ["produce broker/write/produce.ts", "receive protocols/grpc/produce-stream.ts", ...ARRIVAL];
-  const cached = ["copy node:buffer", "frame storage/cache/tail-ring.ts", "read storage/segments/segmented-log.ts"];
+  const produce = ["produce core/broker/write/produce.ts", "receive api/produce-stream.ts", ...ARRIVAL];
+  const cached = ["copy node:buffer", "frame core/storage/cache/tail-ring.ts", "read core/storage/segments/segmented-log.ts"];
   const expected: [string, string[]][] = [
     ["receive", ["concat node:buffer", ...ARRIVAL]],
     ["receive", ["emit node:events", "onStreamRead node:internal/stream_base_commons"]],
-    ["decode", ["crc32", "isContentIntact base/records/frame-codec.ts", "readAppend links/envelope-codec.ts", ...ARRIVAL]],
-    ["check", ["crc32", "checkBatch broker/write/check-batch.ts", ...produce]],
-    ["append", ["put storage/cache/tail-ring.ts", "append storage/segments/segmented-log.ts", "step replica/core-runner.ts", ...produce]],
-    ["replicate", [...cached, "send replica/replicator.ts"]],
-    ["read", [...cached, "next broker/read/cursor.ts"]],
-    ["apply", [...cached, "apply replica/applier.ts", "step replica/core-runner.ts"]],
-    ["append", ["mergeRecords broker/merge/merge-records.ts", "synced replica/replica.ts"]],
-    ["answer", ["#flush protocols/grpc/produce-stream.ts"]],
-    ["send", ["writev", "writevGeneric node:internal/stream_base_commons", "#flush protocols/grpc/produce-stream.ts"]],
-    ["append", ["writeBuffers", "writev node:fs", "#write storage/disk/node-files.ts"]],
+    ["decode", ["crc32", "isContentIntact base/records/frame-codec.ts", "readAppend core/links/envelope-codec.ts", ...ARRIVAL]],
+    ["check", ["crc32", "checkBatch core/broker/write/check-batch.ts", ...produce]],
+    ["append", ["put core/storage/cache/tail-ring.ts", "append core/storage/segments/segmented-log.ts", "step core/replica/core-runner.ts", ...produce]],
+    ["replicate", [...cached, "send core/replica/replicator.ts"]],
+    ["read", [...cached, "next core/broker/read/cursor.ts"]],
+    ["apply", [...cached, "apply core/replica/applier.ts", "step core/replica/core-runner.ts"]],
+    ["append", ["mergeRecords core/broker/merge/merge-records.ts", "synced core/replica/replica.ts"]],
+    ["answer", ["#flush api/produce-stream.ts"]],
+    ["send", ["writev", "writevGeneric node:internal/stream_base_commons", "#flush api/produce-stream.ts"]],
+    ["append", ["writeBuffers", "writev node:fs", "#write core/storage/disk/node-files.ts"]],
     ["other code", ["listOnTimeout node:internal/timers"]],
   ];
   for (const [stage, frames] of expected) assert.equal(stageOf(stackOf(...frames)), stage, frames.join(" < "));
@@ -42,22 +43,22 @@ test("a site is the innermost function that is neither Node's, a helper nor a pr
   const copy = [
     "counting scripts/bench/profile/probe/count-buffers.ts",
     "writeFrame base/records/frame-codec.ts",
-    "put storage/cache/tail-ring.ts",
-    "append storage/log.ts",
+    "put core/storage/cache/tail-ring.ts",
+    "append core/storage/log.ts",
   ];
-  assert.equal(siteOf(stackOf(...copy)), "writeFrame < put (storage/cache/tail-ring.ts)");
+  assert.equal(siteOf(stackOf(...copy)), "writeFrame < put (core/storage/cache/tail-ring.ts)");
   assert.equal(siteOf(stackOf(...ARRIVAL)), "write (grpc-js/stream-decoder.js)");
   assert.equal(siteOf(stackOf("emit node:events")), "emit (node:events)");
 });
 
-test("positions in the broker's bundle, in modules and in packages map to their source files", () => {
+test("positions in the shipped chunks, in modules and in packages map to their source files", () => {
   const sources = new SourceFiles();
-  const bundle = built("node/broker-bundle.js");
-  const lineNumber = readFileSync(bundle, "utf8")
+  const chunk = chunkWith("core/broker/write/check-batch");
+  const lineNumber = readFileSync(chunk, "utf8")
     .split("\n")
     .findIndex((line) => line.startsWith("function checkBatch("));
   const fileOf = (url: string): string => sources.frameOf({ url, lineNumber, functionName: "f" }).file;
-  assert.equal(fileOf(bundle.href), "core/broker/write/check-batch.ts");
+  for (const url of [chunk, pathToFileURL(chunk).href]) assert.equal(fileOf(url), "core/broker/write/check-batch.ts");
   assert.equal(fileOf("file:///q/dist/src/tools/bench/probes/probe-program.js?port=1"), "tools/bench/probes/probe-program.ts");
   assert.equal(fileOf("/q/node_modules/@grpc/grpc-js/build/src/server.js"), "npm:@grpc/grpc-js/server.js");
 });
@@ -107,7 +108,7 @@ test("the mean of the brokers is shown per batch and byte of the whole cluster",
   assert.deepEqual(text.match(/^== [^;]+/gm), ["== mean of the brokers: 80.0 % of a core"]);
   assert.match(text, /300\.0 +3\.00 +37\.5 +check\n/);
   assert.match(text, /800\.0 +8\.00 +100\.0 +total\n/);
-  assert.match(text, /Time by site\n200\.0 +2\.00 +25\.0 +check +crc32 < checkBatch \(broker\/write\/check-batch\.ts\)$/);
+  assert.match(text, /Time by site\n200\.0 +2\.00 +25\.0 +check +crc32 < checkBatch \(core\/broker\/write\/check-batch\.ts\)$/);
 });
 
 test("no figures per batch are shown if a broker has ended with its count", () => {
@@ -142,12 +143,11 @@ test("small amounts are sampled so that their sum stays right", () => {
   assert.equal(sum(counter.samples), 2_048 * 128 + 1_000_000);
 });
 
-test("the built modules declare the functions that the probe wraps", () => {
-  const wrapped = (path: string): string[] =>
-    withWrappers(built(path).href, readFileSync(built(path), "utf8"))
-      .split(`${WRAPPERS}")]?.`)
-      .slice(1)
-      .map((call) => call.slice(0, call.indexOf("(")));
-  assert.deepEqual(["base/algorithms/crc32.js", "client/client-bundle.js", "node/broker-bundle.js"].map(wrapped), [["crc32"], ["crc32"], ["checkBatch"]]);
-  assert.throws(() => withWrappers("file:///q/dist/src/base/algorithms/crc32.js", "export const other = 1;"), /does not declare crc32 any more/);
+test("the shipped chunks declare the functions that the probe wraps", () => {
+  for (const [name, module] of Object.entries({ crc32: "base/algorithms/crc32", checkBatch: "core/broker/write/check-batch" })) {
+    const chunk = chunkWith(module);
+    assert.match(chunk, /\.cjs$/);
+    assert.ok(withWrappers(readFileSync(chunk, "utf8")).includes(`.${name}(${name});`), name);
+  }
+  assert.throws(() => withWrappers("\n// dist/src/base/algorithms/crc32.js\nvar other = 1;"), /does not declare crc32 any more/);
 });

@@ -8,11 +8,12 @@ import { pathToFileURL } from "node:url";
 import { entryPoints, manifest, packedFiles } from "../support/packed-files.js";
 
 const packed = packedFiles();
+const isPacked = (target: string): boolean => packed.has(target) || [...packed].some((path) => path.startsWith(`${target}/`));
 
 /** Returns the files and folders that a file of the package refers to and that the package does not contain. */
 function missingTargets(file: string, pattern: RegExp): string[] {
   const targets = [...readFileSync(file, "utf8").matchAll(pattern)].map(([, path = ""]) => posix.join(posix.dirname(file), path).replace(/\/$/, ""));
-  return targets.filter((target) => !packed.has(target) && ![...packed].some((path) => path.startsWith(`${target}/`))).map((target) => `${file}: ${target}`);
+  return targets.filter((target) => !isPacked(target)).map((target) => `${file}: ${target}`);
 }
 
 const modules = [...packed].filter((file) => /^dist\/.*\.c?js$/.test(file) && !file.includes("/assets/"));
@@ -24,7 +25,20 @@ test("the links in the package lead to files of the package, or to the sources",
 
 test("the package contains every file that one of its modules imports or reads", () => {
   assert.deepEqual(
-    modules.flatMap((file) => missingTargets(file, /(?:from |import |import\(|require\(|new URL\()"(\.\.?\/[^"]+)"/g)),
+    modules.flatMap((file) => missingTargets(file, /(?:from |import |import\(|require\()"(\.\.?\/[^"]+)"/g)),
+    [],
+  );
+  const read = modules.flatMap((file) => [...readFileSync(file, "utf8").matchAll(/packageFile\("([^"]+)"/g)].map(([, path = ""]) => path));
+  assert.ok(read.length > 0);
+  assert.deepEqual(
+    read.filter((path) => !isPacked(path)),
+    [],
+  );
+});
+
+test("no module finds a file relative to itself, because the build moves it", () => {
+  assert.deepEqual(
+    modules.filter((file) => readFileSync(file, "utf8").includes('new URL(".')),
     [],
   );
 });

@@ -1,7 +1,7 @@
 /** The program of `reused-quire.ts`: runs one command line after another, as its parent sends them. */
 import { once } from "node:events";
 import { Readable } from "node:stream";
-import { runCommandLine } from "../../src/cli/command-line/run-command-line.js";
+import { PROGRAM_FOLDER } from "./run-quire.js";
 
 export interface CommandLine {
   readonly args: readonly string[];
@@ -19,9 +19,13 @@ export type LoopMessage = { readonly stream: "stdout" | "stderr"; readonly text:
 /** The size of a pipe's buffer, so that large input arrives in pieces. */
 const CHUNK_BYTES = 65_536;
 
+let runs = 0;
+
 const send = (message: LoopMessage): void => void process.send?.(message);
 
 for (const stream of ["stdout", "stderr"] as const) {
+  // Each run of the program adds a listener.
+  process[stream].setMaxListeners(0);
   Object.assign(process[stream], { _writev: undefined });
   process[stream]._write = (chunk: Buffer | string, _encoding, done) => {
     send({ stream, text: chunk.toString() });
@@ -41,7 +45,9 @@ async function run({ args, input, folder, environment, isTerminal }: CommandLine
   Object.assign(process.env, environment);
   // A command has ended when its own process would end, so one that leaves a timer or a connection behind still hangs.
   process.channel?.unref();
-  await runCommandLine(args);
+  process.argv.splice(2, Number.POSITIVE_INFINITY, ...args);
+  // A new query makes Node evaluate the program again, but not the modules that it imports.
+  await import(new URL(`main.js?${++runs}`, PROGRAM_FOLDER).href);
   await once(process, "beforeExit");
   process.channel?.ref();
   const code = process.exitCode ?? 0;

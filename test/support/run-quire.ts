@@ -3,7 +3,9 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { withoutCloud } from "./without-cloud.js";
 
-const MAIN = fileURLToPath(new URL("../../src/cli/program/quire.js", import.meta.url));
+/** The folder of the shipped program. `npm run coverage` runs its modules instead, because the chunks have no source maps. */
+export const PROGRAM_FOLDER = new URL(process.env["NODE_V8_COVERAGE"] ? "../../src/cli/program/" : "../../package/", import.meta.url);
+export const QUIRE = fileURLToPath(new URL("quire.js", PROGRAM_FOLDER));
 
 /** Hides the profiles of the person who runs the tests, which may name a real cluster. The folder does not exist. */
 export const NO_PROFILES = { XDG_CONFIG_HOME: fileURLToPath(new URL("no-profiles", import.meta.url)) };
@@ -37,7 +39,7 @@ export interface RunQuireOptions {
 
 export function runQuire(
   args: readonly string[],
-  { program = MAIN, input, environment = {}, folder, timeoutMs, onStart, onOutput }: RunQuireOptions = {},
+  { program = QUIRE, input, environment = {}, folder, timeoutMs, onStart, onOutput }: RunQuireOptions = {},
 ): Promise<QuireResult> {
   const child = spawn(process.execPath, [program, ...args], {
     cwd: folder,

@@ -2,14 +2,13 @@ import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
 import { connect, type Quire } from "../../src/client/index.js";
 import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.js";
+import { QUIRE } from "./run-quire.js";
 
-const QUIRE = fileURLToPath(new URL("../../src/cli/program/quire.js", import.meta.url));
 const NODE_IDS = [1, 2, 3];
 const COMPLETE_TIMEOUT_MS = 300_000;
 

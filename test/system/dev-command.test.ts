@@ -64,7 +64,7 @@ function isRunning(pid: number): boolean {
 function runFirstProgram(folder: string, portBase: number): string {
   const program = /```js\n(.+?)```/s.exec(readFileSync("README.md", "utf8"))?.[1] ?? "";
   const file = join(folder, "first.mjs");
-  writeFileSync(file, program.replace('"quiremq"', JSON.stringify(new URL("../../src/client/index.js", import.meta.url))).replace("9701", String(portBase)));
+  writeFileSync(file, program.replace('"quiremq"', JSON.stringify(import.meta.resolve("quiremq"))).replace("9701", String(portBase)));
   return execFileSync(process.execPath, [file], { encoding: "utf8" });
 }
 

@@ -5,17 +5,15 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { connect } from "../../src/client/index.js";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { freePortBase } from "../support/dev-ports.js";
+import { QUIRE } from "../support/run-quire.js";
 import { until } from "./test-cluster.js";
-
-const MAIN = fileURLToPath(new URL("../../src/cli/program/main.js", import.meta.url));
 
 /** Starts a command that runs brokers, waits until it prints `ready`, and then closes its output. */
 async function startUnread(t: TestContext, args: readonly string[], ready: string): Promise<{ child: ChildProcess; output: string }> {
-  const child = spawn(process.execPath, [MAIN, ...args], { stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn(process.execPath, [QUIRE, ...args], { stdio: ["ignore", "pipe", "pipe"] });
   t.after(() => child.kill("SIGKILL"));
   let output = "";
   child.stdout.on("data", (text: Buffer) => {

@@ -7,7 +7,6 @@ import { promisify } from "node:util";
 import { InvariantError } from "../../src/base/assert.js";
 import { QuireError } from "../../src/client/index.js";
 import { startTestCluster, type TestClusterOptions } from "../../src/testing/index.js";
-import { startTestCluster as startUnbundled } from "../../src/testing/start-test-cluster.js";
 import { TestMachine } from "../../src/testing/test-machine.js";
 import { clusterWithTopic, leaderOf } from "./support.js";
 
@@ -69,7 +68,7 @@ test("a stopped cluster leaves no handle or listener, has loaded no native modul
 test("a broken invariant in a broker fails the test's calls and `stop`, and not the process", async (t) => {
   const warn = t.mock.method(process, "emitWarning", () => undefined);
   const clockOf = t.mock.method(TestMachine.prototype, "clockOf");
-  const cluster = await startUnbundled({ seed: 5 });
+  const cluster = await startTestCluster({ seed: 5 });
   const topic = (await cluster.connect()).topic("numbers");
   const broken = new InvariantError("offsets rise");
   clockOf.mock.calls[0]?.result?.soon(() => {

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+import { parseSync } from "oxc-parser";
 import type { CodePosition } from "./probe/probe-messages.js";
 
 export interface Frame {
@@ -8,39 +8,36 @@ export interface Frame {
   readonly name: string;
 }
 
-/** Maps positions in compiled code to source files. In a bundle, esbuild writes the path of each module in a comment above its code. */
-export class SourceFiles {
-  readonly #read: (url: string) => string;
-  /** For each bundle, the module of each line. */
-  readonly #bundles = new Map<string, readonly string[]>();
+/** A module in a chunk, and the number of the line at which it begins. */
+type Section = readonly [lineNumber: number, module: string];
 
-  constructor(read = (url: string): string => readFileSync(fileURLToPath(url), "utf8")) {
-    this.#read = read;
-  }
+const SECTION_COMMENT = " dist/src/";
+
+/** Maps positions in compiled code to source files. In a chunk of the package, esbuild writes the path of each module in a comment above its code. */
+export class SourceFiles {
+  readonly #chunks = new Map<string, readonly Section[]>();
 
   frameOf({ url, lineNumber, functionName }: CodePosition): Frame {
     const name = functionName || "(anonymous)";
     const path = url.replace(/\?.*/, "").replaceAll("\\", "/");
     const packaged = /.*\/node_modules\/(.+)/.exec(path)?.[1];
     if (packaged !== undefined) return { file: `npm:${packaged.replace("/build/src/", "/")}`, name };
-    const compiled = /.*\/dist\/(?:src\/|(?=scripts\/))(.+)/.exec(path)?.[1];
-    if (compiled === undefined) return { file: path, name };
-    const file = compiled.endsWith("-bundle.js") ? this.#modulesOf(url)[lineNumber] || compiled : compiled;
-    return { file: file.replace(/\.js$/, ".ts"), name };
+    const module = path.includes("/dist/package/")
+      ? this.#sectionsOf(url).findLast(([first]) => first <= lineNumber)?.[1]
+      : /.*\/dist\/(?:src\/|(?=scripts\/))(.+)/.exec(path)?.[1];
+    return { file: module?.replace(/\.js$/, ".ts") ?? path, name };
   }
 
-  #modulesOf(url: string): readonly string[] {
-    let modules = this.#bundles.get(url);
-    if (modules === undefined) {
-      let current = "";
-      modules = this.#read(url)
-        .split("\n")
-        .map((line) => {
-          current = /^\/\/ (\S+\.js)$/.exec(line)?.[1] ?? current;
-          return current;
-        });
-      this.#bundles.set(url, modules);
-    }
-    return modules;
+  /** @param url a path, if the chunk is CommonJS and the position comes from a stack trace */
+  #sectionsOf(url: string): readonly Section[] {
+    const sections = this.#chunks.get(url) ?? sectionsIn(readFileSync(url.startsWith("file:") ? new URL(url) : url, "utf8"));
+    this.#chunks.set(url, sections);
+    return sections;
   }
+}
+
+function sectionsIn(chunk: string): Section[] {
+  return parseSync("chunk.js", chunk)
+    .comments.filter(({ value }) => value.startsWith(SECTION_COMMENT))
+    .map(({ start, value }) => [chunk.slice(0, start).split("\n").length - 1, value.slice(SECTION_COMMENT.length)]);
 }

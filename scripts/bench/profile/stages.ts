@@ -36,43 +36,43 @@ type Rule = readonly [stage: Stage, file: RegExp, name?: RegExp];
 const RULES: readonly Rule[] = [
   ["garbage collection", /^$/, /^\(garbage collector\)$/],
   ["Node's native code", /^$/, /^\(program\)$/],
-  ["load", /^(bench\/(?!probes)|scripts\/bench\/(?!profile))/],
-  ["queues", /^(broker|routing|protocols\/grpc)\/queues\/|^client\/queue\//],
-  ["transactions", /^(broker|routing|protocols\/grpc)\/transactions\/|^client\/transaction\//],
-  ["MQTT packets", /^protocols\/mqtt\//],
-  ["MQTT routing", /^routing\/mqtt\//],
-  ["MQTT state", /^broker\/mqtt\//],
+  ["load", /^(tools\/bench\/(?!probes)|scripts\/bench\/(?!profile))/],
+  ["queues", /^(core\/broker|server\/routing|api)\/queues\/|^client\/queue\//],
+  ["transactions", /^(core\/broker|server\/routing|api)\/transactions\/|^client\/transaction\//],
+  ["MQTT packets", /^protocols\/mqtt\/listener\//],
+  ["MQTT routing", /^protocols\/mqtt\/service\//],
+  ["MQTT state", /^protocols\/mqtt\/state\//],
   ["RocketMQ", /^protocols\/rocketmq\//],
-  ["decode", /^(wire\/codecs|links)\/[\w-]+-codec\.ts$/, /^(read|decode|deserialize)/],
+  ["decode", /^(wire\/codecs|core\/links)\/[\w-]+-codec\.ts$/, /^(read|decode|deserialize)/],
   ["decode", /^client\/(read\/received-record|compression\/body-decompressor)/],
-  ["encode", /^(wire\/codecs|links)\/[\w-]+-codec\.ts$/, /^(write|encode|serialize)/],
+  ["encode", /^(wire\/codecs|core\/links)\/[\w-]+-codec\.ts$/, /^(write|encode|serialize)/],
   ["encode", /^client\/(produce\/outgoing-batch|compression\/batch-compressor)/],
-  ["check", /^(broker\/(write\/check-batch|producers\/)|protocols\/grpc\/(validate|security\/)|security\/)/],
-  ["answer", /^(protocols\/grpc\/produce-stream|broker\/write\/produce)\.ts$/, /answer|success|refusal|flush|settle/i],
-  ["answer", /^(protocols\/grpc\/append-answer|replica\/(waiting-proposals|pending-requests))/],
-  ["receive", /^(protocols\/grpc\/produce-stream|links\/incoming-stream)/],
-  ["receive", /^links\//, /^#?(received|onMessage)/],
-  ["apply", /^(replica\/applie[rd]|broker\/partition\/partition-(state|snapshot))/],
-  ["read", /^(broker\/(read\/|readable-range)|protocols\/grpc\/(subscri|fetch)|routing\/fetch|client\/(read|consume)\/)/],
+  ["check", /^(core\/broker\/(write\/check-batch|producers\/)|api\/(validate|security\/)|server\/security\/)/],
+  ["answer", /^(api\/produce-stream|core\/broker\/write\/produce)\.ts$/, /answer|success|refusal|flush|settle/i],
+  ["answer", /^(api\/append-answer|core\/replica\/(waiting-proposals|pending-requests))/],
+  ["receive", /^(api\/produce-stream|core\/links\/incoming-stream)/],
+  ["receive", /^core\/links\//, /^#?(received|onMessage)/],
+  ["apply", /^core\/(replica\/applie[rd]|broker\/partition\/partition-(state|snapshot))/],
+  ["read", /^(core\/broker\/(read\/|readable-range)|api\/(subscri|fetch)|server\/routing\/fetch|client\/(read|consume)\/)/],
   // Both replication and consumers read the log, so reads belong to their callers. Appends to the cache have a caller in storage.
-  ["append", /^storage\/(?!cache\/|disk\/direct-read|segments\/(log-read|segment-walk|segmented-log))/],
-  ["append", /^storage\//, /append/i],
-  ["append", /^(broker\/(write\/produce|merge\/)|routing\/append|replica\/frames|client\/(produce\/(?!produce-connection)|topic\.ts))/],
-  ["replicate", /^(consensus|replica)\//],
-  ["send", /^(links\/(peer-(link|network|outbox)|outgoing-stream)|wire\/server\/write-together|client\/produce\/produce-connection)/],
+  ["append", /^core\/storage\/(?!cache\/|disk\/direct-read|segments\/(log-read|segment-walk|segmented-log))/],
+  ["append", /^core\/storage\//, /append/i],
+  ["append", /^(core\/(broker\/(write\/produce|merge\/)|replica\/frames)|server\/routing\/append|client\/(produce\/(?!produce-connection)|topic\.ts))/],
+  ["replicate", /^core\/(consensus|replica)\//],
+  ["send", /^(core\/links\/(peer-(link|network|outbox)|outgoing-stream)|wire\/server\/write-together|client\/produce\/produce-connection)/],
   ["receive", /^npm:@grpc\/grpc-js\/stream-decoder/],
   ["send", /^(node:(net|internal\/(stream|http2))|npm:@grpc\/)/, /^(_?writev?|writev?Generic|afterWrite\w*|onWriteComplete|sendMessage\w*)$/],
 ];
 
 /** For stacks that no rule fits: callbacks of Node for sockets and files, before they reach code with a rule. */
 const LAST_RESORTS: readonly Rule[] = [
-  ["receive", /^(npm:@grpc\/|node:internal\/(stream_base_commons|streams\/readable|http2\/)|listener\/grpc\/server-stream)/],
-  ["append", /^(storage\/|node:(internal\/)?fs)/],
+  ["receive", /^(npm:@grpc\/|node:internal\/(stream_base_commons|streams\/readable|http2\/)|server\/listener\/grpc\/server-stream)/],
+  ["append", /^(core\/storage\/|node:(internal\/)?fs)/],
 ];
 
 /** Helpers whose callers say more than they do. */
-const HELPERS = /^(base\/|wire\/(protobuf\/(proto-|framing)|kafka-batches\/growing-bytes)|storage\/cache\/frame-memory)/;
-const PROBES = /^(scripts\/bench\/profile|bench\/probes)\//;
+const HELPERS = /^(base\/|wire\/(protobuf\/(proto-|framing)|kafka-batches\/growing-bytes)|core\/storage\/cache\/frame-memory)/;
+const PROBES = /^(scripts\/bench\/profile|tools\/bench\/probes)\//;
 /** Native code and Node's modules. */
 const BELOW_SITES = /^($|node:)/;
 

@@ -50,7 +50,7 @@ async function serve(args: Parameters<typeof resolveBrokerSettings>[0]): Promise
   if (config.processes > 1 && !isOneOfSeveral) return await (await import("../machine/run-machine.js")).runMachine(config, stop.requested, logger);
   const { startServerConsole } = await import("../local/server-console.js");
   // The thread of the console starts while this one loads the broker's program.
-  const [server, { startBroker }] = await Promise.all([startServerConsole(resolved, logger), import("../../node/broker-bundle.js")]);
+  const [server, { startBroker }] = await Promise.all([startServerConsole(resolved, logger), import("../../node/broker.js")]);
   try {
     const options = { logger, metrics: server.metrics, httpAddress: server.address, signal: stop.signal };
     const broker = await startBroker(config, options).catch((thrown: unknown) => {

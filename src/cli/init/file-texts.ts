@@ -1,6 +1,8 @@
 /** The texts of the files that `quire init` writes beside the certificates. */
+
 import { readFileSync } from "node:fs";
 import { stringify } from "yaml";
+import { packageFile } from "../../base/package-file.js";
 import { clientsOf } from "../../server/config/listeners.js";
 import type { BrokerPlan, ClusterPlan } from "./cluster-plan.js";
 
@@ -59,5 +61,4 @@ export function profileText({ brokers }: ClusterPlan): string {
   return stringify({ brokers: addresses, tls: true, caFile: "ca.crt", certFile: "user.crt", keyFile: "user.key" });
 }
 
-/** This file is dist/src/cli/init/file-texts.js after the build. */
-export const unitText = (): string => readFileSync(new URL("../../../../deploy/quire.service", import.meta.url), "utf8");
+export const unitText = (): string => readFileSync(packageFile("deploy/quire.service"), "utf8");

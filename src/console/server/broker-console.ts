@@ -1,4 +1,5 @@
 import { Worker } from "node:worker_threads";
+import { packageFile } from "../../base/package-file.js";
 import type { Clock, Logger, Timer } from "../../base/ports.js";
 import { describeError } from "../../server/observe/describe-error.js";
 import type { TlsMaterial } from "../../wire/tls/tls-material.js";
@@ -73,7 +74,7 @@ export class BrokerConsole {
 
   /** Starts the thread, and resolves when it listens. */
   #start(): Promise<void> {
-    const { hosts, ports, readOnly, security, logger, program = new URL("./console-thread.js", import.meta.url) } = this.#options;
+    const { hosts, ports, readOnly, security, logger, program = packageFile("dist/package/console-thread.js") } = this.#options;
     const data: ThreadOptions = { listen: this.#address, tls: this.#tls, hosts, ports, readOnly, ...(security !== undefined && { security }) };
     const worker = new Worker(program, {
       name: "console",

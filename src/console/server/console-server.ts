@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from "node:http";
-import { fileURLToPath } from "node:url";
 import { hostNameOf } from "../../base/address.js";
 import { KIB } from "../../base/limits.js";
+import { packageFile } from "../../base/package-file.js";
 import type { PortDirectory } from "../../base/port-directory.js";
 import type { Logger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
@@ -55,7 +55,7 @@ export interface ConsoleServer {
   close(): Promise<void>;
 }
 
-const WEB_FOLDER = fileURLToPath(new URL("../web", import.meta.url));
+const WEB_FOLDER = packageFile("dist/src/console/web");
 const SESSION_PATHS = ["/api/login", "/api/login/redirect", "/api/login/callback", "/api/logout"];
 const CONNECTIONS_MAX = 256;
 /** The time limits for the headers of a request, and for the whole request. */

@@ -3,12 +3,12 @@ import { once } from "node:events";
 import { createWriteStream, existsSync, mkdirSync, renameSync } from "node:fs";
 import { dirname } from "node:path";
 import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
 import { assert } from "../../base/assert.js";
 import { QuireError } from "../../base/errors.js";
+import { packageFile } from "../../base/package-file.js";
 import { systemClock } from "../../base/system-ports.js";
 
-const MAIN = fileURLToPath(new URL("../../cli/program/main.js", import.meta.url));
+const MAIN = packageFile("dist/package/main.js");
 /**
  * Options of V8, the same as in `deploy/quire.service`:
  *

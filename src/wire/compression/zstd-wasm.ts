@@ -3,7 +3,7 @@ import { importPackage } from "./import-package.js";
 
 type Library = typeof import("@bokuweb/zstd-wasm");
 
-/** A second call to the package's `init` corrupts its memory. The bundles of the broker and of the client may be in one process, so they share this promise. */
+/** A second call to the package's `init` corrupts its memory. `quiremq` and `quiremq-client` may be in one process, so they share this promise. */
 const LIBRARY = Symbol.for("quiremq.zstd");
 const shared = globalThis as { [LIBRARY]?: Promise<Library> };
 const EMPTY_FRAME = Buffer.from("28b52ffd2000010000", "hex");

@@ -27,7 +27,6 @@ const HOUR_MS = 3_600_000;
 const LATE = 99;
 
 async function setUp(context: TestContext, topics = ["numbers", "sums"]) {
-  // Not the bundled cluster, which has its own copy of the limits that some tests lower.
   const cluster = await startTestCluster({ seed: 1, brokers: 1, now: Date.UTC(2030, 0) });
   context.after(() => cluster.stop());
   const { clock } = cluster;

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { type TestContext, test } from "node:test";
 import { Metadata, type ServerDuplexStream } from "@grpc/grpc-js";
 import fc from "fast-check";
+import { connect } from "quiremq";
 import { KIB, MIB } from "../../../src/base/limits.js";
 import { dial } from "../../../src/wire/channel/grpc-channel.js";
 import { peerChannelOptions, peerServerOptions } from "../../../src/wire/channel-options.js";
@@ -104,8 +105,8 @@ for (const sender of ["client", "server"] as const) {
   });
 }
 
-test("a server sends parts after a bundle has loaded its own copy of these modules", async (t) => {
-  await import("../../../src/client/client-bundle.js");
+test("a server sends parts after the package has loaded its own copy of these modules", async (t) => {
+  await assert.rejects(connect({ brokers: [] }));
   const message = fieldsOf([40 * KIB]);
   const { call } = await openStream(t, (served) => served.write(message));
   const [bytes] = await once(call, "data");

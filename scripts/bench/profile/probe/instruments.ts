@@ -1,4 +1,5 @@
 import { Session } from "node:inspector";
+import type { crc32 } from "../../../../src/base/algorithms/crc32.js";
 import { ByteCounter } from "./byte-counter.js";
 import { countBuffers } from "./count-buffers.js";
 import type { Instrument, Recordings } from "./probe-messages.js";
@@ -7,10 +8,15 @@ import { readThreadTimes, threadTimesBetween } from "./thread-times.js";
 const SAMPLE_INTERVAL_US = 1_000;
 const HEAP_SAMPLE_BYTES = 16 * 1024;
 
-type Checksum = (data: string | Uint8Array, ...rest: unknown[]) => number;
+/** Set while the bytes are recorded. */
+let checksumCounter: ByteCounter | undefined;
 
-/** The copies of `crc32` in this process. A bundle may have its own. */
-export const checksumFunctions: { readonly original: Checksum; readonly replace: (wrapped: Checksum) => void }[] = [];
+export function countingChecksum(original: typeof crc32): typeof crc32 {
+  return (data, before) => {
+    checksumCounter?.add(data.length);
+    return original(data, before);
+  };
+}
 
 type Stop<Recording> = () => Recording;
 
@@ -59,15 +65,10 @@ function startHeap(): Stop<Recordings["heap"]> {
 function startBytes(): Stop<Recordings["bytes"]> {
   const [buffers, copies, checksums] = [new ByteCounter(), new ByteCounter(), new ByteCounter()];
   const stopCounting = countBuffers({ buffers, copies });
-  for (const { original, replace } of checksumFunctions) {
-    replace((data, ...rest) => {
-      checksums.add(data.length);
-      return original(data, ...rest);
-    });
-  }
+  checksumCounter = checksums;
   return () => {
     stopCounting();
-    for (const { original, replace } of checksumFunctions) replace(original);
+    checksumCounter = undefined;
     return { buffers: buffers.samples, copies: copies.samples, checksums: checksums.samples };
   };
 }

@@ -1,14 +1,13 @@
 /** The probe, which NODE_OPTIONS loads into every process of a side. It records nothing but the traffic until it is asked to. */
 import { subscribe } from "node:diagnostics_channel";
-import { register } from "node:module";
 import { connect } from "node:net";
 import { createInterface } from "node:readline";
 import { isMainThread } from "node:worker_threads";
 import type { checkBatch } from "../../../../src/core/broker/write/check-batch.js";
 import { type AnnouncedPhase, PHASE_CHANNEL } from "../../../../src/tools/bench/probes/announce-phase.js";
-import { checksumFunctions, instruments } from "./instruments.js";
-import { WRAPPERS, type Wrappers } from "./loader-hooks.js";
+import { countingChecksum, instruments } from "./instruments.js";
 import type { Instrument, ProbeMessage, ProbeRequest, Recorded } from "./probe-messages.js";
+import { type Wrappers, wrapFunctions } from "./wrap-functions.js";
 
 /** Phases that only prepare the measured one, or are compared with it. */
 const SKIPPED_PHASES = ["filling", "before", "down", "without the topic", "after"];
@@ -18,16 +17,15 @@ const STEADY_PHASE = "measured";
 let traffic = { batches: 0, records: 0, bytes: 0 };
 
 const wrappers: Wrappers = {
-  crc32: (original, replace) => checksumFunctions.push({ original, replace }),
-  checkBatch(original: typeof checkBatch, replace) {
-    const counting: typeof checkBatch = (...args) => {
+  crc32: countingChecksum,
+  checkBatch(original: typeof checkBatch): typeof checkBatch {
+    return (...args) => {
       const [batch] = args;
       traffic.batches += 1;
       traffic.records += batch.recordCount;
       traffic.bytes += batch.body.length;
       return original(...args);
     };
-    replace(counting);
   },
 };
 
@@ -72,7 +70,6 @@ function serve(port: number): void {
 }
 
 if (isMainThread) {
-  Reflect.set(globalThis, Symbol.for(WRAPPERS), wrappers);
-  register("./loader-hooks.js", import.meta.url);
+  wrapFunctions(wrappers);
   serve(Number(new URL(import.meta.url).searchParams.get("port")));
 }

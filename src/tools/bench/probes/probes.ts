@@ -1,6 +1,8 @@
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import { createInterface } from "node:readline";
+import { pathToFileURL } from "node:url";
+import { packageFile } from "../../../base/package-file.js";
 import { systemClock } from "../../../base/system-ports.js";
 import type { ProbeFigures, ProbeHello, ProbeRequest } from "./probe-messages.js";
 
@@ -36,7 +38,7 @@ export class Probes {
   get nodeArguments(): string[] {
     const address = this.#server.address();
     const port = typeof address === "object" && address !== null ? address.port : 0;
-    return ["--import", `${new URL("./probe-program.js", import.meta.url)}?port=${port}`];
+    return ["--import", `${pathToFileURL(packageFile("dist/package/probe-program.js"))}?port=${port}`];
   }
 
   get pids(): number[] {

@@ -1,9 +1,9 @@
-import { fileURLToPath } from "node:url";
 import { assert } from "../../../base/assert.js";
+import { packageFile } from "../../../base/package-file.js";
 import type { Job, LoadCalls, WorkerReport } from "./worker-messages.js";
 import { WorkerProcess } from "./worker-process.js";
 
-const PROGRAM = fileURLToPath(new URL("./worker-program.js", import.meta.url));
+const PROGRAM = packageFile("dist/package/worker-program.js");
 /** An argument that gives V8 more initial memory for old objects, so that it collects the whole heap less often (`docs/performance.md`). */
 const MEMORY_ARGUMENTS = ["--initial-old-space-size=96"];
 

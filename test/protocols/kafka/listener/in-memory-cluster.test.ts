@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { kafkaConfig } from "../../../../src/protocols/kafka/model/kafka-settings.js";
 import { brokerConfigs } from "../../../../src/testing/broker-configs.js";
 import { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
+import { chunksLoadedBy, modulesIn } from "../../../support/chunks.js";
 import { KafkaWorkload } from "../../../support/kafka-workload.js";
 
 test("a Kafka client of the in-memory cluster continues after the leader of its partition is killed", async () => {
@@ -24,8 +24,11 @@ test("a Kafka client of the in-memory cluster continues after the leader of its 
   assert.deepEqual([workload.sent, workload.repeats > 0], [12, true]);
 });
 
-test("quiremq/testing contains no code of the Kafka listener", () => {
-  const bundle = readFileSync(new URL("../../../../src/testing/testing-bundle.js", import.meta.url), "utf8");
-  assert.match(bundle, /^\/\/ protocols\/grpc\//m);
-  assert.doesNotMatch(bundle, /^(\/\/ |import .*)protocols\/kafka\//m);
+test("quiremq/testing loads no code of the Kafka listener", () => {
+  const modules = chunksLoadedBy('require("quiremq/testing").startTestCluster({ brokers: 1 }).then((cluster) => cluster.stop())').flatMap(modulesIn);
+  assert.ok(modules.includes("node/broker"));
+  assert.deepEqual(
+    modules.filter((module) => module.startsWith("protocols/kafka/listener/")),
+    [],
+  );
 });
