@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { connect, type Reader, type ReceivedRecord, type Topic } from "quiremq";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
-import { connect, type Reader, type ReceivedRecord, type Topic } from "../../src/client/index.js";
 import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.js";
 import { Ledger, type ReadLine, type Verdict } from "./ledger.js";
 import { type Acknowledgement, pauseAfter } from "./pauses.js";

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, type Quire, QuireError, type Topic } from "../../src/client/index.js";
+import { connect, type Quire, QuireError, type Topic } from "quiremq";
 import { bytesOf, type KeySequence, type Kind, SendLedger } from "./send-ledger.js";
 
 const PAUSE_MS = 10;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { text } from "../../src/client/index.js";
+import { text } from "quiremq";
 import { CLIENT_FOLDER } from "../support/outside-clients/client-stage.js";
 import { startJava } from "../support/outside-clients/start-java.js";
 import { CLIENTS } from "./installations.js";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { text } from "../../src/client/index.js";
+import { text } from "quiremq";
 import { createUser, librdkafkaLogin, MECHANISMS } from "./logins.js";
 import { assertSame, COMPRESSIONS, checkGroup, KEY, storedCompressions, teamOf } from "./pipeline.js";
 import { type Stage, stageTest } from "./stage.js";

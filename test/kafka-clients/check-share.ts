@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { text } from "../../src/client/index.js";
+import { text } from "quiremq";
 import type { Program } from "../support/outside-clients/program.js";
 import { startJava } from "../support/outside-clients/start-java.js";
 import { sourceOf } from "./installations.js";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { text } from "../../src/client/index.js";
+import { text } from "quiremq";
 import { startJava } from "../support/outside-clients/start-java.js";
 import { assertSame } from "./pipeline.js";
 import { commitProgress, outputProgress } from "./progress.js";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { type ReceivedRecord, text } from "quiremq";
 import { systemClock } from "../../src/base/system-ports.js";
-import { type ReceivedRecord, text } from "../../src/client/index.js";
 import { KafkaCluster } from "../../src/protocols/kafka/tools/wire-client/kafka-cluster.js";
 import { ClientStage, stageTests } from "../support/outside-clients/client-stage.js";
 import { WAIT_MS_MAX } from "../support/until.js";

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { connect, type Quire } from "quiremq";
 import { holderFiles } from "../../src/cli/certs/certificate-folder.js";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
-import { connect, type Quire } from "../../src/client/index.js";
 import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.js";
 import { QUIRE } from "./run-quire.js";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { type Quire, type ReadOptions, type Topic, text } from "../../src/client/index.js";
+import { type Quire, type ReadOptions, type Topic, text } from "quiremq";
 import { InProcessCluster } from "../support/in-process-cluster.js";
 import { releasedVersion } from "../support/released-version.js";
 import { ReusedQuire } from "../support/reused-quire.js";

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { Page } from "playwright-core";
-import { connect, type Problem } from "../../src/client/index.js";
+import { connect, type Problem } from "quiremq";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { LoginProvider } from "../console/api/login/login-provider.js";
 import { openPage, withoutBrowser } from "../support/browser.js";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Page } from "playwright-core";
-import { connect, type Quire, type SecurityOptions } from "../../src/client/index.js";
+import { connect, type Quire, type SecurityOptions } from "quiremq";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { openPage, withoutBrowser } from "../support/browser.js";
 import { makeCertificates } from "../support/certificates.js";

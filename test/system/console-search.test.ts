@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { text } from "../../src/client/index.js";
+import { text } from "quiremq";
 import type { FoundRecord, ResetAnswer, WholeRecord } from "../../src/console/api/messages.js";
 import { resumeOf, serveApi } from "../console/api/harness.js";
 import { InProcessCluster } from "../support/in-process-cluster.js";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, type Quire } from "../../src/client/index.js";
+import { connect, type Quire } from "quiremq";
 import { type RunningBroker, startBroker } from "../../src/node/broker.js";
 import { resolve } from "../../src/node/settings.js";
 import { RandomStream } from "../../src/testing/kernel/random-stream.js";

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { QuireError, type Topic } from "../../src/client/index.js";
+import { QuireError, type Topic } from "quiremq";
 import { InProcessCluster } from "../support/in-process-cluster.js";
 import { makeLeader } from "./make-leader.js";
 import { noSmallDisks, SmallDisk } from "./small-disk.js";

@@ -1,4 +1,4 @@
-import { type GroupDescription, type Quire, type ReceivedRecord, type Topic, text } from "../../src/client/index.js";
+import { type GroupDescription, type Quire, type ReceivedRecord, type Topic, text } from "quiremq";
 import { until } from "../support/until.js";
 
 export async function createTopic(quire: Quire, name: string, partitions: number): Promise<Topic<string>> {

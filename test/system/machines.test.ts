@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { bytes, connect, type Quire } from "../../src/client/index.js";
+import { bytes, connect, type Quire } from "quiremq";
 import { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { until } from "../support/until.js";

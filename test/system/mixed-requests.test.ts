@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connect } from "../../src/client/index.js";
+import { connect } from "quiremq";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { type ReleasedVersion, releasedVersion } from "../support/released-version.js";
 import { type Message, Stubs } from "../support/stubs.js";

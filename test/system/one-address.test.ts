@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
-import { connect, type Quire } from "../../src/client/index.js";
+import { connect, type Quire } from "quiremq";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { fromStatus } from "../../src/wire/status.js";
 import { batchOf } from "../support/batches.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { QuireError, type Topic } from "quiremq";
 import { METADATA_REPLICA_SET } from "../../src/base/ids.js";
-import { QuireError, type Topic } from "../../src/client/index.js";
 import { Scenario, SECOND_MS } from "../simulation/scenarios/scenario.js";
 import { CheckedLoad } from "./checked-load.js";
 

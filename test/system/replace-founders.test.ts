@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
-import { bytes } from "../../src/client/index.js";
+import { bytes } from "quiremq";
 import { InProcessBroker } from "../support/in-process-broker.js";
 import { InProcessCluster } from "../support/in-process-cluster.js";
 import { ReusedQuire } from "../support/reused-quire.js";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { bytes, connect } from "quiremq";
 import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
-import { bytes, connect } from "../../src/client/index.js";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { InProcessCluster } from "../support/in-process-cluster.js";
 import { type ReleasedVersion, releasedVersion } from "../support/released-version.js";

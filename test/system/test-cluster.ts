@@ -1,8 +1,8 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { type ConnectOptions, connect, type Quire } from "quiremq";
 import { untilClusterComplete } from "../../src/cli/status/until-complete.js";
-import { type ConnectOptions, connect, type Quire } from "../../src/client/index.js";
 import type { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
 import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.js";
 import type { LogLine } from "../support/in-process-broker.js";

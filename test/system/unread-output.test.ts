@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { connect } from "../../src/client/index.js";
+import { connect } from "quiremq";
 import { freePorts } from "../../src/tools/local-cluster/free-ports.js";
 import { freePortBase } from "../support/dev-ports.js";
 import { QUIRE } from "../support/run-quire.js";

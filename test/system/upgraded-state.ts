@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type ConfirmChannel, connect as connectAmqp } from "amqplib";
 import kafkajs from "kafkajs";
 import { connectAsync, type IClientOptions, type MqttClient, connect as mqttClient } from "mqtt";
-import { connect, type Quire, type Topic } from "../../src/client/index.js";
+import { connect, type Quire, type Topic } from "quiremq";
 import { DescribeConfigsClient } from "../../src/protocols/kafka/tools/wire-client/generated/describe-configs.js";
 import { IncrementalAlterConfigsClient } from "../../src/protocols/kafka/tools/wire-client/generated/incremental-alter-configs.js";
 import { KafkaConnection } from "../../src/protocols/kafka/tools/wire-client/kafka-connection.js";

@@ -1,9 +1,9 @@
 /** The run against one S3 server. `run-tiers.ts` starts it as the first process of new namespaces, so its end removes all processes and mounts. */
 import { appendFileSync, mkdirSync, readdirSync, rmSync, statfsSync } from "node:fs";
 import { join } from "node:path";
+import { bytes, connect } from "quiremq";
 import { MIB } from "../../src/base/limits.js";
 import { untilComplete } from "../../src/cli/status/until-complete.js";
-import { bytes, connect } from "../../src/client/index.js";
 import type { BrokerProcess } from "../../src/tools/local-cluster/broker-process.js";
 import { LocalCluster } from "../../src/tools/local-cluster/local-cluster.js";
 import { runTool } from "../faults/run-tool.js";

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { after, before, test } from "node:test";
-import { connect, type Quire } from "../../../src/client/index.js";
+import { connect, type Quire } from "quiremq";
 import { ControlPlane } from "./control-plane.js";
 import { fakeCertManager } from "./fake-cert-manager.js";
 import { startLedger } from "./ledger.js";

@@ -4,7 +4,7 @@
  * after a kill. SIGTERM closes the consumer.
  */
 import { writeSync } from "node:fs";
-import { connect, text } from "../../../src/client/index.js";
+import { connect, text } from "quiremq";
 
 const [brokers = "", name = "", group = "", mode = "after", sessionMs = "3000"] = process.argv.slice(2);
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, text } from "../../../src/client/index.js";
+import { connect, text } from "quiremq";
 import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.js";
 import { type ConsumerAction, checkDeliveries, type DeliveryResult } from "./check-deliveries.js";
 import { ConsumerProcess } from "./consumer-process.js";

@@ -1,7 +1,7 @@
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { connect, type Queue, type QueueDescription, type Quire, text } from "quiremq";
 import { DEAD_LETTER_HEADER } from "../../../src/base/queues/dead-letter-headers.js";
-import { connect, type Queue, type QueueDescription, type Quire, text } from "../../../src/client/index.js";
 import type { PlacedRecord } from "./check-deliveries.js";
 import { checkJobs, JOB_GROUPS, type WorkerAction } from "./check-jobs.js";
 import { FaultLoop, SESSION_MS } from "./fault-loop.js";

@@ -5,7 +5,7 @@
 import { randomInt } from "node:crypto";
 import { writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, QuireError, text } from "../../../src/client/index.js";
+import { connect, QuireError, text } from "quiremq";
 import type { TransferAction } from "./check-transfers.js";
 
 const CONCURRENCY = 3;

@@ -1,6 +1,6 @@
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { text } from "../../../src/client/index.js";
+import { text } from "quiremq";
 import { median } from "../../../src/tools/bench/statistics.js";
 import type { LocalCluster } from "../../../src/tools/local-cluster/local-cluster.js";
 import { checkTransfers, type Posting, type TransferAction, type TransferResult } from "./check-transfers.js";

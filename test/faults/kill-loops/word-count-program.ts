@@ -4,7 +4,7 @@
  */
 import { writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, text } from "../../../src/client/index.js";
+import { connect, text } from "quiremq";
 import { countsOf } from "./check-word-counts.js";
 
 const [brokers = "", linesName = "", countsName = ""] = process.argv.slice(2);

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Reader, type Topic, text } from "../../../src/client/index.js";
+import { type Reader, type Topic, text } from "quiremq";
 import { median } from "../../../src/tools/bench/statistics.js";
 import { checkWordCounts, countsOf } from "./check-word-counts.js";
 import { inMs, type KillLoopOptions } from "./kill-loop.js";

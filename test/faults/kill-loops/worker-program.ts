@@ -5,7 +5,7 @@
 
 import { writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, type Job, text } from "../../../src/client/index.js";
+import { connect, type Job, text } from "quiremq";
 import { JOB_GROUPS, throwsFor, type WorkerAction } from "./check-jobs.js";
 import { nowMs } from "./member-process.js";
 
