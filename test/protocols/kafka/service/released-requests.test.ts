@@ -1,0 +1,16 @@
+import { test } from "node:test";
+import { defineKafkaCalls } from "../../../../src/protocols/kafka/service/group-requests.js";
+import { checkPeerTable } from "../../../support/peer-table.js";
+
+test("the requests about Kafka's groups keep their JSON, route, feature level and permissions", () =>
+  checkPeerTable(
+    defineKafkaCalls,
+    `
+transactions {"kind":"kafka-groups","requests":[{"kind":"list","topic":"t","partition":1}]} | t/1 | reads | 7 | none
+transactions {"kind":"kafka-groups","requests":[{"kind":"describe","topic":"t","partition":1,"group":"g"}]} | t/1 | reads | 7 | describe group g
+transactions {"kind":"kafka-groups","requests":[{"kind":"delete","topic":"t","partition":1,"group":"g"}]} | t/1 | writes | 7 | delete group g
+transactions {"kind":"kafka-groups","requests":[{"kind":"reset","topic":"t","partition":1,"group":"g","offsets":[{"topic":"u"}]}]} | t/1 | writes | 7 | read group g, read topic u
+transactions {"kind":"kafka-groups","requests":[{"kind":"lag","topic":"t","partition":1}]} | t/1 | reads | 7 | describe topic t
+transactions {"kind":"create-group-coordinators"} | controller | reads | 7 | none
+`,
+  ));

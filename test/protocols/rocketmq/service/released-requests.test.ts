@@ -1,0 +1,16 @@
+import { test } from "node:test";
+import { defineHalfCalls } from "../../../../src/protocols/rocketmq/service/half-requests.js";
+import { checkPeerTable } from "../../../support/peer-table.js";
+
+test("the requests about half messages keep their JSON, route, feature level and permissions", () =>
+  checkPeerTable(
+    defineHalfCalls,
+    `
+transactions {"kind":"half-messages","request":{"kind":"store","topic":"t","partition":1}} | t/1 | writes | 9 | write topic t
+transactions {"kind":"half-messages","request":{"kind":"decide","topic":"t","partition":1}} | t/1 | writes | 9 | alter topic t
+transactions {"kind":"half-messages","request":{"kind":"decide","topic":"t","partition":1,"user":"ada"}} | t/1 | writes | 9 | write topic t
+transactions {"kind":"half-messages","request":{"kind":"list","topic":"t","partition":1}} | t/1 | reads | 9 | read topic t
+transactions {"kind":"half-messages","request":{"kind":"producers","topic":"t","partition":1}} | t/1 | writes | 9 | alter cluster
+transactions {"kind":"half-messages","request":{"kind":"check","topic":"t","partition":1}} | t/1 | writes | 9 | alter cluster
+`,
+  ));

@@ -1,0 +1,116 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type CallContext, ownCall } from "../../../../src/base/call-context.js";
+import type { QuireError } from "../../../../src/base/errors.js";
+import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
+import { onTopic } from "../../../../src/server/routing/needs.js";
+import type { PeerCall } from "../../../../src/server/routing/peers/peer-call.js";
+import type { Routing } from "../../../../src/server/routing/routing.js";
+import { Scenario } from "../../../simulation/scenarios/scenario.js";
+
+type Row = PeerCall<{ readonly topic: string }, string>;
+
+const NEWS = { topic: "news" };
+const call = ownCall(() => 20_000);
+const as = (principal: string): CallContext => ({ ...call, caller: { principal, address: "client:1" } });
+const BROKERS = { flags: { "auth-mode": "optional", "auth-administrators": "root", "auth-allow-plaintext": "true" } };
+
+/** Defines a new kind on all brokers. `ask` sends it from a broker that is not the controller. `answered` lists the brokers that have run it as controller. */
+function defineGreeting(scenario: Scenario, changes: Partial<Row> = {}, whileAnswering: () => Promise<void> | undefined = () => undefined) {
+  const controller = scenario.controller ?? assert.fail();
+  const answered: number[] = [];
+  const define = ({ peers, view, queuesAdmin }: Routing) =>
+    peers.define({
+      kind: "greet",
+      featureLevel: NEWEST_FEATURE_LEVEL,
+      to: "controller",
+      writes: true,
+      needs: ({ topic }) => [onTopic("alter", topic)],
+      async answer({ topic }) {
+        queuesAdmin.controllerTerm();
+        answered.push(view.self);
+        if (answered.length === 1) await whileAnswering();
+        return `broker ${view.self} greets ${topic}`;
+      },
+      ...changes,
+    } satisfies Row);
+  const [ask] = scenario.brokers.filter((broker) => broker !== controller).map(({ routing }) => define(routing ?? assert.fail()));
+  define(controller.routing ?? assert.fail());
+  return { ask: ask ?? assert.fail(), answered, controller: controller.routing?.view.self ?? assert.fail() };
+}
+
+/** The controller dies after a request has had its effect. */
+const dying = (scenario: Scenario) => (): Promise<void> => {
+  const { process } = scenario.controller ?? assert.fail();
+  scenario.world.after(1, "script", () => process?.die());
+  return new Promise(() => {});
+};
+
+test("a new kind needs only its row to reach the controller from another broker", () =>
+  Scenario.run(async (scenario) => {
+    const { ask, answered, controller } = defineGreeting(scenario);
+    assert.equal(await ask(NEWS, call), `broker ${controller} greets news`);
+    assert.deepEqual(answered, [controller]);
+  }));
+
+test("the receiver refuses a request whose user lacks a permission of the row", () =>
+  Scenario.run(
+    async (scenario) => {
+      const { ask, answered } = defineGreeting(scenario);
+      await assert.rejects(ask(NEWS, as("ada")), { reason: "PERMISSION_DENIED", message: /news/ });
+      assert.deepEqual(answered, []);
+      assert.match(await ask(NEWS, as("root")), /greets news/);
+    },
+    {},
+    BROKERS,
+  ));
+
+test("a request is not sent below its feature level", () =>
+  Scenario.run(async (scenario) => {
+    const featureLevel = NEWEST_FEATURE_LEVEL + 1;
+    const { ask, answered, controller } = defineGreeting(scenario, { featureLevel });
+    await assert.rejects(ask(NEWS, call), { reason: "FEATURE_LEVEL_UNSUPPORTED", details: { featureLevel } });
+    await assert.rejects(ask.at(controller, NEWS, call), { reason: "FEATURE_LEVEL_UNSUPPORTED" });
+    assert.deepEqual(answered, []);
+  }));
+
+for (const named of [false, true]) {
+  test(`a write to ${named ? "a named broker" : "the controller"} whose answer is lost has an unknown outcome, and is not repeated`, () =>
+    Scenario.run(async (scenario) => {
+      const { ask, answered, controller } = defineGreeting(scenario, {}, dying(scenario));
+      await assert.rejects(named ? ask.at(controller, NEWS, call) : ask(NEWS, call), { reason: "WRITE_OUTCOME_UNKNOWN" });
+      await scenario.sleep(10_000);
+      assert.deepEqual(answered, [controller]);
+    }));
+}
+
+test("a read whose answer is lost is repeated at the next controller", () =>
+  Scenario.run(async (scenario) => {
+    const { ask, answered, controller } = defineGreeting(scenario, { writes: false }, dying(scenario));
+    assert.equal(await ask(NEWS, call), `broker ${answered[1]} greets news`);
+    assert.notEqual(answered[1], controller);
+  }));
+
+test("a broker refuses a request and a stream of an unknown kind, and keeps running", () =>
+  Scenario.run(async (scenario) => {
+    const [one, two] = scenario.brokers.map(({ routing }) => routing ?? assert.fail()) as [Routing, Routing];
+    for (const rpc of ["operations", "queues", "transactions"] as const) {
+      const ask = one.peers.defineForBrokers({ kind: "greet", rpc, featureLevel: 1, writes: false, needs: () => [], answer() {} });
+      await assert.rejects(ask(two.view.self, {}, call), { reason: "UNSUPPORTED", message: "broker 2 does not know the request greet; upgrade it" });
+    }
+    const dial = one.peers.stream("greet", () => assert.fail());
+    const why = await new Promise<QuireError>((ended) => dial.toBroker(two.view.self, null, { receive() {}, ended }));
+    assert.equal(why.reason, "UNSUPPORTED");
+    await scenario.sleep(1_000);
+  }));
+
+test("a new kind of stream carries values in both directions, in order", () =>
+  Scenario.run(async (scenario) => {
+    const [one, two] = scenario.brokers.map(({ routing }) => routing ?? assert.fail()) as [Routing, Routing];
+    two.peers.stream("echo", (_partition, greeting, line) => ({ receive: (value) => line.send(`${greeting} ${value}`), ended() {} }));
+    const received: unknown[] = [];
+    const line = one.peers.stream("echo", () => assert.fail()).toBroker(two.view.self, "hello", { receive: (value) => received.push(value), ended() {} });
+    for (const value of ["a", "b"]) line.send(value);
+    await scenario.until(() => received.length === 2);
+    assert.deepEqual(received, ["hello a", "hello b"]);
+  }));
