@@ -15,7 +15,7 @@ import type { LogSettings } from "../core/storage/log.js";
 import type { Outcome } from "../server/routing/peer-outcome.js";
 import { queueCluster } from "../server/routing/queues/queue-cluster.js";
 import type { Routing } from "../server/routing/routing.js";
-import { answerEach, ownAskLeaders } from "../server/routing/transactions/peer-requests.js";
+import { answerEach, ownAskLeaders } from "../server/routing/transactions/ask-leaders.js";
 import { advertisedBy } from "./addresses.js";
 import { announceDiskRoom } from "./announce-disk-room.js";
 import { BackgroundJobs } from "./background-jobs.js";

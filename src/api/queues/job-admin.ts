@@ -4,7 +4,7 @@ import { QuireError } from "../../base/errors.js";
 import { queueLimits } from "../../base/limits.js";
 import type { ListedJob } from "../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import { allAnswered, askPartitions } from "../../server/routing/queues/peer-requests.js";
+import { allAnswered, askPartitions } from "../../server/routing/queues/ask-partitions.js";
 import { forPartitions } from "../../server/routing/queues/queue-groups.js";
 import type * as messages from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";

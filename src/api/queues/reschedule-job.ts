@@ -3,7 +3,7 @@ import { JOB_FEATURES_LEVEL } from "../../base/feature-level.js";
 import { queueLimits } from "../../base/limits.js";
 import { CLOCK_TOLERANCE_MS, checkJobOptions, NO_JOB_OPTIONS, PROTOCOL_NAMES } from "../../base/queues/job-options.js";
 import { jobFeaturesNotEnabled } from "../../base/refusals.js";
-import { allAnswered, askPartitions } from "../../server/routing/queues/peer-requests.js";
+import { allAnswered, askPartitions } from "../../server/routing/queues/ask-partitions.js";
 import { forPartitions } from "../../server/routing/queues/queue-groups.js";
 import type { RescheduleJobRequest, RescheduleJobResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";

@@ -6,7 +6,7 @@ import { QuireError } from "../../base/errors.js";
 import { limits, queueLimits } from "../../base/limits.js";
 import type { PartitionRequest, Verdict } from "../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import { askPartitions } from "../../server/routing/queues/peer-requests.js";
+import { askPartitions } from "../../server/routing/queues/ask-partitions.js";
 import { take as takeLeases } from "../../server/routing/queues/take.js";
 import type { JobResultMessage, SettleRequest, SettleResponse, TakeRequest, TakeResponse } from "../../wire/generated/messages.js";
 import type { Init } from "../../wire/messages/messages.js";

@@ -15,7 +15,7 @@ import type { ConfigureQueue, QueueChange, QueueCommand, QueueGroupInfo } from "
 import { awaitView } from "../await-view.js";
 import type { Routing } from "../routing.js";
 import { checkReady } from "../topics.js";
-import { allAnswered, askPartitions } from "./peer-requests.js";
+import { allAnswered, askPartitions } from "./ask-partitions.js";
 import { withCheckedKeeping } from "./results/results-level.js";
 
 /** The maximum time that a request waits until this broker has applied a change. */

@@ -10,7 +10,7 @@ import { newestGroup } from "../newest-group.js";
 import type { Routing } from "../routing.js";
 import { isMissing } from "../topic-lookup.js";
 import { checkReady, findTopic } from "../topics.js";
-import { askLeader, askLeaders } from "./peer-requests.js";
+import { askLeader, askLeaders } from "./ask-leaders.js";
 
 export interface Progress {
   readonly offsets: readonly (OffsetProgress & TopicPartition)[];

@@ -6,7 +6,7 @@ import { mergeTransactions } from "../../../core/broker/transactions/merge-trans
 import type { Registration, ReportedTransaction, TransactionReport } from "../../../core/broker/transactions/transactions-port.js";
 import type { Routing } from "../routing.js";
 import { checkReady } from "../topics.js";
-import { askLeaders } from "./peer-requests.js";
+import { askLeaders } from "./ask-leaders.js";
 
 export interface ListedTransactions extends TransactionReport {
   readonly open: readonly (ReportedTransaction & Pick<Registration, "description" | "timeoutMs">)[];

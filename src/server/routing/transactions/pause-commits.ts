@@ -2,8 +2,8 @@
 import type { CallContext } from "../../../base/call-context.js";
 import { COORDINATOR_PARTITIONS, COORDINATOR_TOPIC } from "../../../base/topics/coordinator-topic.js";
 import type { Routing } from "../routing.js";
+import { askLeader } from "./ask-leaders.js";
 import { ensureCoordinators } from "./coordinators.js";
-import { askLeader } from "./peer-requests.js";
 
 const coordinators = Array.from({ length: COORDINATOR_PARTITIONS }, (_, partition) => ({ topic: COORDINATOR_TOPIC, partition }));
 

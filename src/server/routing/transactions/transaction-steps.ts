@@ -8,8 +8,8 @@ import { COORDINATOR_TOPIC, coordinatorOf } from "../../../base/topics/coordinat
 import type { Ending, NamedInstance, Registration } from "../../../core/broker/transactions/transactions-port.js";
 import type { ProducerInfo } from "../../../core/cluster/view.js";
 import type { Routing } from "../routing.js";
+import { askLeader } from "./ask-leaders.js";
 import { ensureCoordinators } from "./coordinators.js";
-import { askLeader } from "./peer-requests.js";
 
 /** Provides unused producer ids. */
 export interface IdSource {

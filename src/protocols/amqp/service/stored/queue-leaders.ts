@@ -3,7 +3,7 @@ import { QuireError } from "../../../../base/errors.js";
 import type { ConsumerRequests, PartitionAnswer, PartitionRequest } from "../../../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
-import { askPartitions } from "../../../../server/routing/queues/peer-requests.js";
+import { askPartitions } from "../../../../server/routing/queues/ask-partitions.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { amqpQueueNotFound } from "../../model/amqp-refusals.js";
 import type { StoredQueueInfo } from "../../model/topology.js";

@@ -7,7 +7,7 @@ import type { TopicPartition } from "../../../../core/cluster/view.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
 import { firstPlace, partitionsOf } from "../../../../server/routing/describe-group.js";
 import { committedOffsets } from "../../../../server/routing/group-offsets.js";
-import { askPartitions } from "../../../../server/routing/queues/peer-requests.js";
+import { askPartitions } from "../../../../server/routing/queues/ask-partitions.js";
 import { forPartitions, reportQueues } from "../../../../server/routing/queues/queue-groups.js";
 import type { DescribedGroup } from "../../protocol/generated/describe-groups.js";
 import { NATIVE_OFFSET_METADATA } from "../../protocol/native-offset-metadata.js";

@@ -7,7 +7,7 @@ import { kafkaGroupLimits } from "../../../../base/limits.js";
 import { isTopicName } from "../../../../base/names.js";
 import { startAgeMs } from "../../../../base/queues/share-settings.js";
 import { listOffsets, type OffsetQuery } from "../../../../server/routing/list-offsets.js";
-import { allAnswered } from "../../../../server/routing/queues/peer-requests.js";
+import { allAnswered } from "../../../../server/routing/queues/ask-partitions.js";
 import { configureQueue } from "../../../../server/routing/queues/queue-groups.js";
 import { newestShareSettings, shareSettingsOf } from "../../../../server/routing/queues/share-settings.js";
 import type { Routing } from "../../../../server/routing/routing.js";

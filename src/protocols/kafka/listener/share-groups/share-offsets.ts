@@ -3,7 +3,7 @@ import { countdown, maySee } from "../../../../base/call-context.js";
 import { QuireError } from "../../../../base/errors.js";
 import type { TopicInfo } from "../../../../core/cluster/view.js";
 import { audited } from "../../../../server/routing/audited.js";
-import { allAnswered, askPartitions } from "../../../../server/routing/queues/peer-requests.js";
+import { allAnswered, askPartitions } from "../../../../server/routing/queues/ask-partitions.js";
 import { configureQueue, forPartitions } from "../../../../server/routing/queues/queue-groups.js";
 import { newestShareSettings } from "../../../../server/routing/queues/share-settings.js";
 import type { Routing } from "../../../../server/routing/routing.js";

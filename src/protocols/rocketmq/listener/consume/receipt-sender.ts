@@ -3,7 +3,7 @@ import { QuireError, toQuireError } from "../../../../base/errors.js";
 import type { NodeId } from "../../../../base/ids.js";
 import { queueLimits } from "../../../../base/limits.js";
 import type { PartitionRequest } from "../../../../core/broker/queues/queues-port.js";
-import { askPartitions } from "../../../../server/routing/queues/peer-requests.js";
+import { askPartitions } from "../../../../server/routing/queues/ask-partitions.js";
 import type { RocketmqRouting } from "../../service/rocketmq-routing.js";
 import { consumeLimits } from "./consume-limits.js";
 

@@ -6,7 +6,7 @@ import type { WaitEnd } from "../../../../core/broker/queues/results/until-ended
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import { awaitView } from "../../await-view.js";
 import type { Routing } from "../../routing.js";
-import { allAnswered } from "../peer-requests.js";
+import { allAnswered } from "../ask-partitions.js";
 import { type Finding, findJobs, type JobReference, type PlacedJob } from "./find-jobs.js";
 
 /** The longest wait without a new look. Nothing wakes the waiters of a record that a filter skips or a transaction aborts. */

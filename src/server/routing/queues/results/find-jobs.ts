@@ -5,7 +5,7 @@ import { resultLimits } from "../../../../base/queues/job-results.js";
 import type { FoundJob, JobDetails, JobName } from "../../../../core/broker/queues/queues-port.js";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import type { Routing } from "../../routing.js";
-import { allAnswered, askPartitions } from "../peer-requests.js";
+import { allAnswered, askPartitions } from "../ask-partitions.js";
 import { forPartitions } from "../queue-groups.js";
 
 /** `partition` is set together with `offset`. */

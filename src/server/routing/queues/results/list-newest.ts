@@ -3,7 +3,7 @@ import type { EndedState, EndKey, ListedJob } from "../../../../core/broker/queu
 import { newestFirst } from "../../../../core/broker/queues/results/newest-jobs.js";
 import type { QueueGroupInfo } from "../../../../core/cluster/queue-info.js";
 import type { Routing } from "../../routing.js";
-import { allAnswered, askPartitions } from "../peer-requests.js";
+import { allAnswered, askPartitions } from "../ask-partitions.js";
 import { forPartitions } from "../queue-groups.js";
 
 /** The approximate number of candidates that all partitions together send for one page. */
