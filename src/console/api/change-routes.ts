@@ -13,60 +13,25 @@ const TOPICS_PER_RESET = 1_000;
 
 /** The requests that change topics and groups. */
 export const changeRoutes: readonly Route[] = [
-  { kind: "change", path: "/topics", run: (quire, { body }) => createTopic(quire, Fields.ofBody(body, CREATE_FIELDS)) },
-  {
-    kind: "change",
-    path: "/topics/:topic/update",
-    run: (quire, { topic, body }) => quire.topic(topic).update(updateOptions(Fields.ofBody(body, UPDATE_FIELDS))),
-  },
-  {
-    kind: "change",
-    path: "/topics/:topic/delete",
-    run(quire, { topic, body }) {
-      Fields.ofBody(body, []);
-      return quire.topic(topic).delete();
-    },
-  },
-  {
-    kind: "change",
-    path: "/topics/:topic/trim",
-    async run(quire, { topic, body }) {
-      const fields = Fields.ofBody(body, ["partition", "beforeOffset"]);
-      const [partition, beforeOffset] = [fields.wholeNumber("partition"), fields.wholeNumber("beforeOffset")];
-      await quire.topic(topic).trim(fields.required("partition", partition), fields.required("beforeOffset", beforeOffset));
-    },
-  },
+  changeRoute("/topics", CREATE_FIELDS, createTopic),
+  changeRoute("/topics/:topic/update", UPDATE_FIELDS, (quire, fields, { topic }) => quire.topic(topic).update(updateOptions(fields))),
+  changeRoute("/topics/:topic/delete", [], (quire, _, { topic }) => quire.topic(topic).delete()),
+  changeRoute("/topics/:topic/trim", ["partition", "beforeOffset"], async (quire, fields, { topic }) => {
+    const [partition, beforeOffset] = [fields.wholeNumber("partition"), fields.wholeNumber("beforeOffset")];
+    await quire.topic(topic).trim(fields.required("partition", partition), fields.required("beforeOffset", beforeOffset));
+  }),
   changeRoute("/topics/:topic/trim-all", [], async (quire, _, request) => {
     const topic = quire.topic(request.topic);
     await Promise.all([...(await topic.offsets("latest"))].map(([partition, offset]) => topic.trim(partition, offset)));
   }),
-  {
-    kind: "change",
-    path: "/topics/:topic/move-leader",
-    run(quire, { topic, body }) {
-      const fields = Fields.ofBody(body, ["partition", "nodeId"]);
-      const [partition, nodeId] = [fields.wholeNumber("partition"), fields.wholeNumber("nodeId", { min: 1 })];
-      return quire.topic(topic).transferLeader(fields.required("partition", partition), fields.required("nodeId", nodeId));
-    },
-  },
+  changeRoute("/topics/:topic/move-leader", ["partition", "nodeId"], (quire, fields, { topic }) => {
+    const [partition, nodeId] = [fields.wholeNumber("partition"), fields.wholeNumber("nodeId", { min: 1 })];
+    return quire.topic(topic).transferLeader(fields.required("partition", partition), fields.required("nodeId", nodeId));
+  }),
   { kind: "change", path: "/groups/:group/reset", run: (quire, { group, body }) => resetGroup(quire, { group, kafka: false }, body) },
   { kind: "change", path: "/kafka-group/reset", run: (quire, { query, body }) => resetGroup(quire, { group: kafkaGroupOf(query), kafka: true }, body) },
-  {
-    kind: "change",
-    path: "/kafka-group/delete",
-    run(quire, { query, body }) {
-      Fields.ofBody(body, []);
-      return quire.groups().delete(kafkaGroupOf(query), { kafka: true });
-    },
-  },
-  {
-    kind: "change",
-    path: "/groups/:group/delete",
-    run(quire, { group, body }) {
-      Fields.ofBody(body, []);
-      return quire.groups().delete(group);
-    },
-  },
+  changeRoute("/kafka-group/delete", [], (quire, _, { query }) => quire.groups().delete(kafkaGroupOf(query), { kafka: true })),
+  changeRoute("/groups/:group/delete", [], (quire, _, { group }) => quire.groups().delete(group)),
 ];
 
 function createTopic(quire: Quire, fields: Fields) {

@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.js";
 import type { PartitionTarget } from "../../client/index.js";
-import { Fields, given } from "./fields.js";
-import { changeRoute, type Route } from "./routes.js";
+import { type Fields, given } from "./fields.js";
+import { changeRoute, type Route, readRoute } from "./routes.js";
 
 const LISTED_MOVES_MAX = 20;
 
@@ -24,10 +24,6 @@ export const operationRoutes: readonly Route[] = [
   changeRoute("/moves", ["moves"], (quire, fields) => quire.admin.startMoves(movesOf(fields))),
   changeRoute("/brokers/:nodeId/drain", [], (quire, _, { nodeId }) => quire.admin.drainBroker(nodeId)),
   changeRoute("/brokers/:nodeId/resume", [], (quire, _, { nodeId }) => quire.admin.resumeBroker(nodeId)),
-  {
-    kind: "read",
-    path: "/brokers/:nodeId/replace-plan",
-    run: async (quire, { nodeId, query }) => await quire.admin.planRemoval(nodeId, successorOf(Fields.ofQuery(query, ["successor"]))),
-  },
+  readRoute("/brokers/:nodeId/replace-plan", ["successor"], (quire, fields, { nodeId }) => quire.admin.planRemoval(nodeId, successorOf(fields))),
   changeRoute("/brokers/:nodeId/replace", ["successor"], (quire, fields, { nodeId }) => quire.admin.removeBroker(nodeId, successorOf(fields))),
 ];

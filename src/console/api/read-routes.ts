@@ -1,7 +1,7 @@
 import type { HistorySubject } from "../../client/index.js";
 import { Fields, given, refuseField } from "./fields.js";
 import type { ClusterAnswer, TopicAnswer } from "./messages.js";
-import type { Route } from "./routes.js";
+import { type Route, readRoute } from "./routes.js";
 
 export const PAGE_FIELDS = ["contains", "order", "after", "pageSize"];
 /** After this time without an answer of any broker, the page can say so. */
@@ -29,65 +29,31 @@ function subjectOf(fields: Fields): HistorySubject {
 /** The requests that return the state of the cluster. */
 export function readRoutes(console: Pick<ClusterAnswer, "playground">): readonly Route[] {
   return [
-    {
-      kind: "read",
-      path: "/cluster",
-      async run(quire, { query }) {
-        Fields.ofQuery(query, []);
-        return { ...(await quire.statistics().cluster({ timeoutMs: CLUSTER_TIMEOUT_MS })), clusterId: quire.clusterId, ...console } satisfies ClusterAnswer;
-      },
-    },
-    {
-      kind: "read",
-      path: "/topics",
-      async run(quire, { query }) {
-        const fields = Fields.ofQuery(query, PAGE_FIELDS);
-        return await quire.statistics().topics({ ...pageOf(fields), ...given({ order: fields.oneOf("order", ["name", "traffic", "size", "health"]) }) });
-      },
-    },
-    {
-      kind: "read",
-      path: "/topics/:topic",
-      async run(quire, { topic: name, query }) {
-        Fields.ofQuery(query, []);
-        const [topic, partitions] = await Promise.all([quire.topic(name).describe(), quire.statistics().partitions(name)]);
-        return { topic, partitions } satisfies TopicAnswer;
-      },
-    },
-    {
-      kind: "read",
-      path: "/groups",
-      async run(quire, { query }) {
-        const fields = Fields.ofQuery(query, [...PAGE_FIELDS, "topic"]);
-        const order = fields.oneOf("order", ["name", "lagTime", "lagRecords"]);
-        return await quire.statistics().groups({ withKafka: true, ...pageOf(fields), ...given({ order, topic: fields.text("topic") }) });
-      },
-    },
-    {
-      kind: "read",
-      path: "/groups/:group",
-      async run(quire, { group, query }) {
-        Fields.ofQuery(query, []);
-        return await quire.groups().describe(group);
-      },
-    },
+    readRoute(
+      "/cluster",
+      [],
+      async (quire) =>
+        ({ ...(await quire.statistics().cluster({ timeoutMs: CLUSTER_TIMEOUT_MS })), clusterId: quire.clusterId, ...console }) satisfies ClusterAnswer,
+    ),
+    readRoute("/topics", PAGE_FIELDS, (quire, fields) =>
+      quire.statistics().topics({ ...pageOf(fields), ...given({ order: fields.oneOf("order", ["name", "traffic", "size", "health"]) }) }),
+    ),
+    readRoute("/topics/:topic", [], async (quire, _, { topic: name }) => {
+      const [topic, partitions] = await Promise.all([quire.topic(name).describe(), quire.statistics().partitions(name)]);
+      return { topic, partitions } satisfies TopicAnswer;
+    }),
+    readRoute("/groups", [...PAGE_FIELDS, "topic"], async (quire, fields) => {
+      const order = fields.oneOf("order", ["name", "lagTime", "lagRecords"]);
+      return await quire.statistics().groups({ withKafka: true, ...pageOf(fields), ...given({ order, topic: fields.text("topic") }) });
+    }),
+    readRoute("/groups/:group", [], (quire, _, { group }) => quire.groups().describe(group)),
     { kind: "read", path: "/kafka-group", run: (quire, { query }) => quire.groups().describe(kafkaGroupOf(query), { kafka: true }) },
-    {
-      kind: "read",
-      path: "/queues",
-      async run(quire, { query }) {
-        const fields = Fields.ofQuery(query, [...PAGE_FIELDS, "topic"]);
-        const order = fields.oneOf("order", ["name", "oldestWaiting", "waiting", "dead"]);
-        return await quire.statistics().queues({ ...pageOf(fields), ...given({ order, topic: fields.text("topic") }) });
-      },
-    },
-    {
-      kind: "read",
-      path: "/history",
-      async run(quire, { query }) {
-        const fields = Fields.ofQuery(query, [...SUBJECTS, "queue", "durationMs"]);
-        return await quire.statistics().history(subjectOf(fields), given({ durationMs: fields.wholeNumber("durationMs") }));
-      },
-    },
+    readRoute("/queues", [...PAGE_FIELDS, "topic"], async (quire, fields) => {
+      const order = fields.oneOf("order", ["name", "oldestWaiting", "waiting", "dead"]);
+      return await quire.statistics().queues({ ...pageOf(fields), ...given({ order, topic: fields.text("topic") }) });
+    }),
+    readRoute("/history", [...SUBJECTS, "queue", "durationMs"], (quire, fields) =>
+      quire.statistics().history(subjectOf(fields), given({ durationMs: fields.wholeNumber("durationMs") })),
+    ),
   ];
 }

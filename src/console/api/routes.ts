@@ -47,8 +47,17 @@ export type Route = {
   | { readonly kind: "local-read" | "local-change"; run(request: ApiRequest): Promise<unknown> }
 );
 
-/** A change whose body has the `known` fields. */
-export const changeRoute = (path: string, known: readonly string[], run: (quire: Quire, fields: Fields, request: ApiRequest) => Promise<unknown>): Route => ({
+type Run = (quire: Quire, fields: Fields, request: ApiRequest) => Promise<unknown>;
+
+/** A read whose query has the `known` fields. */
+export const readRoute = (path: string, known: readonly string[], run: Run): Route => ({
+  kind: "read",
+  path,
+  run: (quire, request) => run(quire, Fields.ofQuery(request.query, known), request),
+});
+
+/** A change whose body has the `known` fields. Its answer is `{}` if `run` returns nothing. */
+export const changeRoute = (path: string, known: readonly string[], run: Run): Route => ({
   kind: "change",
   path,
   run: (quire, request) => run(quire, Fields.ofBody(request.body, known), request),

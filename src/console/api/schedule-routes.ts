@@ -6,7 +6,7 @@ import { dataOf, LIST_PREVIEW_BYTES, WHOLE_PREVIEW_BYTES } from "./data.js";
 import { Fields, given } from "./fields.js";
 import type { ListedSchedule, SchedulesAnswer, WholeSchedule } from "./messages.js";
 import { newRecordOf, RECORD_FIELDS, unchanged } from "./new-record.js";
-import type { ApiRequest, Route } from "./routes.js";
+import { type ApiRequest, changeRoute, type Route } from "./routes.js";
 
 const SCHEDULES_SHOWN_MAX = 100;
 const PATH = "/topics/:topic/schedules";
@@ -35,14 +35,7 @@ export const scheduleRoutes: readonly Route[] = [
     },
   },
   { kind: "change", path: PATH, run: setSchedule },
-  {
-    kind: "change",
-    path: `${PATH}/:schedule/delete`,
-    run(quire, { topic, schedule, body }) {
-      Fields.ofBody(body, []);
-      return quire.topic(topic).unschedule(schedule);
-    },
-  },
+  changeRoute(`${PATH}/:schedule/delete`, [], (quire, _, { topic, schedule }) => quire.topic(topic).unschedule(schedule)),
 ];
 
 const find = async (quire: Quire, { topic, name }: Pick<ScheduleDescription, "topic" | "name">): Promise<ScheduleDescription | undefined> =>

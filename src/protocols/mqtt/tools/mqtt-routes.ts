@@ -7,7 +7,7 @@ import { Fields } from "../../../console/api/fields.js";
 import type { CountAnswer } from "../../../console/api/messages.js";
 import { PAGE_FIELDS, pageOf } from "../../../console/api/read-routes.js";
 import { sendDownload } from "../../../console/api/record-routes.js";
-import { changeRoute, type Route } from "../../../console/api/routes.js";
+import { changeRoute, type Route, readRoute } from "../../../console/api/routes.js";
 import { MQTT_ORDERS, MQTT_STATES } from "../model/descriptions.js";
 import type { MqttClientAnswer, MqttRetainedAnswer, ShownMqttMessage } from "../web/mqtt-answers.js";
 
@@ -25,14 +25,9 @@ export const mqttRoutes: readonly Route[] = [
   { kind: "read", path: "/mqtt/mappings", run: (quire) => quire.mqtt().mappings() },
   { kind: "read", path: "/mqtt/groups", run: async (quire, { query }) => await quire.mqtt().sharedGroups(listOf(Fields.ofQuery(query, PAGE_FIELDS))) },
   { kind: "read", path: "/mqtt/group", run: async (quire, { query }) => await quire.mqtt().sharedGroup(parameter(query, "filter")) },
-  {
-    kind: "read",
-    path: "/mqtt/clients",
-    async run(quire, { query }) {
-      const fields = Fields.ofQuery(query, [...PAGE_FIELDS, "state"]);
-      return await quire.mqtt().clients({ ...listOf(fields), state: fields.oneOf("state", MQTT_STATES) });
-    },
-  },
+  readRoute("/mqtt/clients", [...PAGE_FIELDS, "state"], (quire, fields) =>
+    quire.mqtt().clients({ ...listOf(fields), state: fields.oneOf("state", MQTT_STATES) }),
+  ),
   {
     kind: "read",
     path: "/mqtt/client",
@@ -73,19 +68,10 @@ export const mqttRoutes: readonly Route[] = [
   },
   changeRoute("/mqtt/map", ["filter", "topic"], (quire, fields) => quire.mqtt().map(fields.requiredText("filter"), fields.requiredText("topic"))),
   changeRoute("/mqtt/unmap", ["filter"], (quire, fields) => quire.mqtt().unmap(fields.requiredText("filter"))),
-  {
-    kind: "change",
-    path: "/mqtt/delete-session",
-    async run(quire, { body }) {
-      await quire.mqtt().deleteSession(Fields.ofBody(body, ["id"]).requiredText("id"));
-      return {};
-    },
-  },
-  {
-    kind: "change",
-    path: "/mqtt/delete-retained",
-    run: async (quire, { body }): Promise<CountAnswer> => ({
-      count: await quire.mqtt().deleteRetained(Fields.ofBody(body, ["filter"]).requiredText("filter")),
-    }),
-  },
+  changeRoute("/mqtt/delete-session", ["id"], (quire, fields) => quire.mqtt().deleteSession(fields.requiredText("id"))),
+  changeRoute(
+    "/mqtt/delete-retained",
+    ["filter"],
+    async (quire, fields): Promise<CountAnswer> => ({ count: await quire.mqtt().deleteRetained(fields.requiredText("filter")) }),
+  ),
 ];
