@@ -1,7 +1,7 @@
 /** The factor by which the search slows down after all brokers were tried. */
 const SLOW_SEARCH_FACTOR = 10;
 /** Longer than the ticks on which producers, readers and workers report a missing leader. */
-const REPORT_GAP_MS_MIN = 500;
+const REPORT_GAP_MS_MIN = 1_500;
 
 /**
  * Paces the switches to other brokers while a partition has no leader that answers. Each outage begins with one quick round of all brokers, however soon it
@@ -17,7 +17,7 @@ export class LeaderSearch {
     this.#stallMs = stallMs;
   }
 
-  /** Notes that a leader is still missing. The reports of an outage begin after `stallMs`, so a gap of that length separates two outages. */
+  /** Notes that a leader is still missing. The reports of an outage begin after `stallMs`, so a gap in them separates two outages. */
   report(nowMs: number): void {
     if (nowMs - this.#reportedAtMs >= Math.max(this.#stallMs, REPORT_GAP_MS_MIN)) this.#switches = 0;
     this.#reportedAtMs = nowMs;
