@@ -10,7 +10,7 @@ import type { BatchJob, Duplicate } from "../../base/queues/job-options.js";
 import type { AcksName, RecordBatchHeader } from "../../base/records/record-batch.js";
 import type { TopicPartition } from "../cluster/view.js";
 import type { Frame } from "../storage/log.js";
-import type { LocalBackup } from "./backup/local-backup.js";
+import type { Backup } from "./backup/backup-port.js";
 import type { Copies } from "./copies/copies-port.js";
 import type { GroupOffsets } from "./group-offsets/group-offsets-port.js";
 import type { LeaderParts } from "./partition/leader-parts.js";
@@ -182,7 +182,7 @@ export interface PartitionReader {
 }
 
 export interface DataPlane extends GroupOffsets, Copies {
-  readonly backup: LocalBackup;
+  readonly backup: Backup;
   readonly parts: LeaderParts;
   /** Filters batches that were read once for many readers. */
   readonly selector: Pick<RecordSelector, "select">;

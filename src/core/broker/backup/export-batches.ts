@@ -3,7 +3,6 @@
 import { QuireError } from "../../../base/errors.js";
 import { logIndex, offset as toOffset } from "../../../base/ids.js";
 import { backupLimits } from "../../../base/limits.js";
-import type { CopiedBatch } from "../../../base/records/copied-batch.js";
 import { endOffsetOf, type Frame, hasPlainBody } from "../../../base/records/frame.js";
 import { plainHeader } from "../../../base/records/record-batch.js";
 import type { TopicPartition } from "../../cluster/view.js";
@@ -20,27 +19,7 @@ import { Cursor, type CursorOptions } from "../read/cursor.js";
 import { abortedOffsets, compactedOffset, earliestOffset } from "../readable-range.js";
 import { historyOf } from "../tiers/state/history-of.js";
 import { TierState } from "../tiers/state/tier-state.js";
-
-export interface ExportRange {
-  readonly offset: number;
-  readonly endOffset: number;
-  readonly withHidden?: boolean;
-}
-
-export interface ExportedBatch {
-  readonly batch: CopiedBatch;
-  readonly term: number;
-  readonly acceptedMs: number;
-  readonly producerId: number;
-  readonly epoch: number;
-}
-
-export interface Exported {
-  readonly batches: readonly ExportedBatch[];
-  readonly nextOffset: number;
-  readonly compactedOffset?: number;
-  readonly replacingOffset?: number;
-}
+import type { Exported, ExportedBatch, ExportRange } from "./backup-port.js";
 
 /** Returns batches from the log, without waiting for open transactions. @throws QuireError as `Cursor.read` */
 export async function exportLog(

@@ -1,9 +1,10 @@
 import { backupLimits } from "../../../base/limits.js";
 import type { GroupState } from "../queues/state/group-state.js";
-import type { DeadLetter, FinishedJobs } from "../queues/state/queue-steps.js";
+import type { DeadLetter } from "../queues/state/queue-steps.js";
+import type { CapturedJobs } from "./backup-port.js";
 
-/** Returns a page of the finished jobs from `from` to `end`. `next` is the beginning of the next page, or 0. */
-export function finishedJobs(group: GroupState, from: number, end: number, { withoutDeadLetters = false } = {}): FinishedJobs & { readonly next: number } {
+/** Returns a page of the finished jobs from `from` to `end`. */
+export function finishedJobs(group: GroupState, from: number, end: number, { withoutDeadLetters = false } = {}): CapturedJobs {
   const dead = withoutDeadLetters ? [] : group.dead.offsets.list(from, backupLimits.deadLettersAtOnce + 1);
   let to = Math.min(end, dead[backupLimits.deadLettersAtOnce] ?? end);
   const finished: [number, number][] = [];

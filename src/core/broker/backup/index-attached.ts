@@ -15,11 +15,7 @@ import type { IndexAttachedStep } from "../queues/state/queue-steps.js";
 import { Cursor, type CursorOptions } from "../read/cursor.js";
 import { earliestOffset } from "../readable-range.js";
 import { TierState } from "../tiers/state/tier-state.js";
-
-export interface Indexed {
-  readonly nextOffset: number;
-  readonly committedHalfMessages: readonly string[];
-}
+import type { Indexed } from "./backup-port.js";
 
 const JOBS_PER_STEP = 256;
 

@@ -23,11 +23,12 @@ import type { CursorOptions } from "../read/cursor.js";
 import { earliestOffset } from "../readable-range.js";
 import { TierState } from "../tiers/state/tier-state.js";
 import { OpenTransactions } from "../transactions/participant/open-transactions.js";
-import { type DetailsRead, type ExportedDetails, exportDetails, hasJobDetails } from "./details/export-details.js";
-import { type DetailsWrite, importDetails } from "./details/import-details.js";
-import { type Exported, type ExportRange, exportCarried, exportLog } from "./export-batches.js";
+import type { Backup, CapturedJobs, CapturedPartition, DetailsRead, DetailsWrite, Exported, ExportedDetails, ExportRange, Indexed } from "./backup-port.js";
+import { exportDetails, hasJobDetails } from "./details/export-details.js";
+import { importDetails } from "./details/import-details.js";
+import { exportCarried, exportLog } from "./export-batches.js";
 import { finishedJobs } from "./finished-jobs.js";
-import { type Indexed, indexAttached, takesAttachedJobs } from "./index-attached.js";
+import { indexAttached, takesAttachedJobs } from "./index-attached.js";
 
 export interface BackupOptions extends ConfirmOptions, CursorOptions, RestOptions {
   readonly view: ClusterView;
@@ -36,22 +37,8 @@ export interface BackupOptions extends ConfirmOptions, CursorOptions, RestOption
   readonly parts: Pick<LeaderParts, "captureHalfMessages">;
 }
 
-export interface CapturedPartition {
-  readonly startOffset: number;
-  readonly endOffset: number;
-  readonly open: readonly { readonly from: number; readonly to: number }[];
-  readonly groups: readonly { readonly group: string; readonly offset: number }[];
-  readonly hasTransactions: boolean;
-  readonly hasCarriedRecords: boolean;
-  readonly hasHiddenJobs: boolean;
-  readonly hasJobDetails?: boolean;
-  readonly hasNamedProducers?: boolean;
-  readonly halfCapture?: number;
-  readonly attached?: NonNullable<TierState["attached"]> & { readonly readOnly: boolean };
-}
-
-/** Answers backups and restores for the partitions that this broker leads. backup.proto describes the requests. */
-export class LocalBackup {
+/** Answers backups and restores for the partitions that this broker leads. */
+export class LocalBackup implements Backup {
   readonly #options: BackupOptions;
 
   constructor(options: BackupOptions) {
@@ -91,12 +78,7 @@ export class LocalBackup {
     return await (range.carried ? exportCarried(this.#options, replica, range) : exportLog(this.#options, at, range, signal));
   }
 
-  async captureJobs(
-    group: number,
-    partition: number,
-    from: number,
-    choice: { readonly withoutDeadLetters?: boolean } = {},
-  ): Promise<ReturnType<typeof finishedJobs>> {
+  async captureJobs(group: number, partition: number, from: number, choice: { readonly withoutDeadLetters?: boolean } = {}): Promise<CapturedJobs> {
     const { queues } = this.#options;
     const led = queues.dispatcher(group, partition).partition;
     await confirm(this.#options, led, led.replica);

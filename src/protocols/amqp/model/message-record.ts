@@ -31,7 +31,6 @@ const ROUTING_KEY = "amqp-routing-key";
 const TYPES = "amqp-types";
 const DEAD_LETTER = "amqp-dead-letter";
 const COPIES = "amqp-copies";
-const ENVELOPE: ReadonlySet<string> = new Set([EXCHANGE, ROUTING_KEY, DEAD_LETTER, COPIES, "amqp-delivery-mode", "amqp-priority"]);
 const TRUE = Buffer.from("true");
 /** The header in which AMQP consumers get the key of a record of another protocol. */
 const KEY = "quire-key";
@@ -117,14 +116,6 @@ export function messageOfRecord({ key, value, headers }: MessageRecord, queue: s
   const message = { exchange, routingKey: routingKey ?? queue, properties, body: value ?? Buffer.alloc(0) };
   if (!(isDeadLetter || copies || isShortened)) return message;
   return { ...message, ...(isDeadLetter && { isDeadLetter }), ...(copies && { copies }), ...(isShortened && { isShortened }) };
-}
-
-/** Whether a header with the prefix `amqp-` has content for consumers that the other headers lack. Those that only route or store a message have none. */
-export function hasAmqpContent({ key, value }: RecordHeader, headers: readonly RecordHeader[]): boolean {
-  if (key !== TYPES) return !ENVELOPE.has(key);
-  const table = tableOrUndefined(value);
-  const names = new Set(headers.map((header) => header.key));
-  return table === undefined || !table.every(([name]) => !name.startsWith(PREFIX) && names.delete(name));
 }
 
 function setProperty(properties: MessageProperties, { key, value }: RecordHeader): boolean {

@@ -1,7 +1,7 @@
 /** Converts between MQTT messages and records. docs/mqtt.md lists the headers. */
 import { isUtf8 } from "node:buffer";
 import { limits } from "../../../base/limits.js";
-import { hasAmqpContent } from "../../amqp/model/message-record.js";
+import { hasAmqpContent } from "./amqp-headers.js";
 import { type Message, type MessageProperties, NO_PROPERTIES, type Qos, type StoredMessage, type UserProperty } from "./message.js";
 import { nameProblem, sizeProblem } from "./names.js";
 

@@ -5,26 +5,11 @@ import type { LedQueuePartition } from "../../queues/leader/led-partition.js";
 import { FinishedPage } from "../../queues/results/finished-page.js";
 import type { GroupState } from "../../queues/state/group-state.js";
 import { readableOffset } from "../../readable-range.js";
+import type { DetailsRead, ExportedDetails } from "../backup-port.js";
 import { type DetailsCursor, decodeCursor, encodeCursor, Part } from "./details-cursor.js";
 import { encodeDetails, type GroupDetails } from "./details-page.js";
 import { type ChangePage, MovedJobs, movedTimes } from "./moved-jobs.js";
 import { countPostponements, postponementsOf } from "./postponements.js";
-
-export interface DetailsRead {
-  readonly groups: readonly string[];
-  readonly cursor: Buffer;
-  readonly endOffset: number;
-}
-
-export interface ExportedDetails {
-  readonly details: Buffer;
-  /** A page of its own, because only targets of feature level 10 take it. */
-  readonly postponements: Buffer;
-  readonly cursor: Buffer;
-  readonly hasMore: boolean;
-  readonly mayLackEnds: boolean;
-  readonly linkedTopics: readonly string[];
-}
 
 /** With one further link and result, a page stays below `backupLimits.detailsBytes`. */
 const PAGE_BYTES = 256 * KIB;

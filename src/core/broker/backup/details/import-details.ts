@@ -9,14 +9,9 @@ import { timeUnknown } from "../../queues/queue-services.js";
 import { rescheduleJob } from "../../queues/reschedule-job.js";
 import { FinishedPage } from "../../queues/results/finished-page.js";
 import { isMoved } from "../../queues/state/tried-jobs.js";
+import type { DetailsWrite } from "../backup-port.js";
 import { checkDetailsSize, type DetailsPage, type GroupDetails } from "./details-page.js";
 import { hasRoomForCopies, importPostponements } from "./import-postponements.js";
-
-export interface DetailsWrite {
-  readonly page: DetailsPage;
-  readonly groups: readonly string[];
-  readonly renames: ReadonlyMap<string, string>;
-}
 
 /** Each may need a batch in memory. */
 const MOVES_AT_ONCE = 32;

@@ -1,10 +1,10 @@
 import { Fifo } from "../../../../base/algorithms/fifo.js";
 import { QuireError } from "../../../../base/errors.js";
 import { limits } from "../../../../base/limits.js";
+import { jobOfExpiry } from "../../model/job-of-expiry.js";
 import type { Message } from "../../model/message.js";
 import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
-import { jobOfExpiry } from "../../model/subscriber-options.js";
 import { pendingPublishOf } from "../coordinator-notes.js";
 import type { Source } from "../mappings-port.js";
 import { nameRefusal, preparedHome, sizeRefusal, tooLarge } from "../message-checks.js";
