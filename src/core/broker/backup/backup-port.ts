@@ -1,9 +1,8 @@
 /** The interface of the data plane for backups and restores. backup.proto describes the requests. */
+import type { CopiedBatch } from "../../../base/records/copied-batch.js";
 import type { CopyTarget } from "../copies/copies-port.js";
 import type { FinishedJobs } from "../queues/state/queue-steps.js";
 import type { DetailsPage } from "./details/details-page.js";
-import type { CopiedBatch } from "../copies/;
-import type { TopicPartition } fr.js";
 
 export interface Backup {
   capture(at: CopyTarget, choice?: { readonly withHalfMessages?: boolean }): Promise<CapturedPartition>;
