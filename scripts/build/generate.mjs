@@ -1,8 +1,8 @@
 // The files that tsc does not write. A `.d.ts` in src declares each such module of dist. Each writer returns the paths of its files.
-import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root, startTool } from "../lib/project.mjs";
-import { filesIn, keepOnly, write } from "./files.mjs";
+import { keepOnly, write } from "./files.mjs";
 
 const PUBLIC_FILES = [
   "admin",
@@ -26,16 +26,9 @@ export const ROCKETMQ_PROTOS = "src/protocols/rocketmq/proto";
 const ROCKETMQ_FILE = "apache/rocketmq/v2/service.proto";
 const dist = (/** @type {string} */ path) => join(root, "dist", "src", path);
 
-/** Writes the types of the public protocol, and those of RocketMQ's messages, which its listener refines. */
 export async function writeMessageTypes() {
-  const folder = "src/wire/generated";
-  rmSync(join(root, folder), { recursive: true, force: true });
-  const decoding = ["--longs=Number", "--enums=Number", "--defaults", "--oneofs"];
-  const naming = ["--inputTemplate=%sInit", "--outputTemplate=%s", "--importFileExtension=.js", "--includeComments", "--grpcLib=@grpc/grpc-js"];
-  const folders = ["--includeDirs", "proto", ROCKETMQ_PROTOS, `--outDir=${folder}`];
-  await startTool("proto-loader-gen-types", [...decoding, ...naming, ...folders, "--", ROCKETMQ_FILE]);
-  (await import("./protocol-types.mjs")).writeProtocolTypes();
-  return filesIn(folder);
+  const { writeForeignTypes, writeOwnTypes } = await import("./protocol-types.mjs");
+  return [...writeOwnTypes(), ...writeForeignTypes(ROCKETMQ_PROTOS, "src/protocols/rocketmq/listener/generated/messages.ts")];
 }
 
 /** Writes the codecs of Kafka's protocol into src and test, from the schemas in scripts/kafka-codec. */

@@ -8,6 +8,7 @@ import type { BidiStream, ServerStream } from "../server/listener/grpc/server-st
 import type { Lookup } from "../server/routing/needs.js";
 import type { Init } from "../wire/messages/messages.js";
 import type { AnyMethod, BidiMethod, ServerStreamMethod, UnaryMethod } from "../wire/method.js";
+import type { LargeRequestRule } from "../wire/server/large-request-shapes.js";
 import type { NamedIds } from "./await-named-ids.js";
 import type { Needs } from "./security/needs.js";
 import type { ServerEdge } from "./server-edge.js";
@@ -17,10 +18,10 @@ export const LOOKUP_MS = 5_000;
 export const APPEND_MS = 10_000;
 export const ADMIN_MS = 30_000;
 
-interface CommonFields<Request, Response> extends QuotaRule<Request, Init<Response>> {
+interface CommonFields<Request, Response> extends QuotaRule<Request, Init<Response>>, LargeRequestRule {
   /** Returns the ids in a request, or in a message of a stream. The call waits until this broker knows them. */
   readonly ids?: (request: Request, lookup: Lookup) => NamedIds;
-  /** Whether the answer depends on the broker, so that the `Tunnel` passes the call to the broker that the client names. */
+  /** Whether the answer depends on the broker, so that the `Tunnel` passes the call to the broker that the client names. Other streams are only for clients. */
   readonly isTunnelled?: boolean;
 }
 
@@ -65,15 +66,22 @@ export function serverStream<Request, Response, Parts>(
   method: ServerStreamMethod<Request, Response>,
   { open, ...fields }: ServerStreamFields<NoInfer<Request>, NoInfer<Response>, Parts>,
 ): MethodRow<Parts> {
-  return { ...fields, method, handler: (calls, edge) => calls.serverStream<Request, Init<Response>>((stream, request) => open(edge, request, stream)) };
+  return {
+    ...fields,
+    ...serversOfStream(fields),
+    method,
+    handler: (calls, edge) => calls.serverStream<Request, Init<Response>>((stream, request) => open(edge, request, stream)),
+  };
 }
 
 export function bidiStream<Request, Response, Parts>(
   method: BidiMethod<Request, Response>,
   { open, ...fields }: BidiFields<NoInfer<Request>, NoInfer<Response>, Parts>,
 ): MethodRow<Parts> {
-  return { ...fields, method, handler: (calls, edge) => calls.bidi<Request, Init<Response>>((stream) => open(edge, stream)) };
+  return { ...fields, ...serversOfStream(fields), method, handler: (calls, edge) => calls.bidi<Request, Init<Response>>((stream) => open(edge, stream)) };
 }
+
+const serversOfStream = ({ isTunnelled = false }: CommonFields<never, never>): Pick<MethodRow, "onlyFor"> => (isTunnelled ? {} : { onlyFor: "clients" });
 
 export const onlyFor = <Parts>(server: "clients" | "brokers", rows: readonly MethodRow<Parts>[]): MethodRow<Parts>[] =>
   rows.map((row) => ({ ...row, onlyFor: server }));

@@ -1,7 +1,8 @@
-import type { ServiceDefinition } from "@grpc/grpc-js";
+import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import { assert } from "../base/assert.js";
 import type { CallPipeline } from "../server/listener/grpc/call-pipeline.js";
 import { serviceOf } from "../wire/method.js";
+import type { LargeRequestRule } from "../wire/server/large-request-shapes.js";
 import { loadedService } from "../wire/server/loaded-service.js";
 import type { RpcServer } from "../wire/transport.js";
 import type { MethodRow, MethodTable } from "./method-row.js";
@@ -50,15 +51,16 @@ export const serviceNames = (rows: readonly MethodRow[]): string[] => [...new Se
 
 /** Adds the methods of the rows to a server. It answers the other methods of their services with UNIMPLEMENTED. */
 export function addMethods(server: Pick<RpcServer, "addService">, rows: readonly MethodRow[], edge: ServerEdge, calls: CallPipeline): void {
-  const handlers = new Map(rows.map(({ method, handler }) => [method.path, handler(calls, edge)]));
+  const byPath = new Map(rows.map((row) => [row.method.path, row]));
   for (const service of new Set(rows.map(({ method }) => serviceOf(method)))) {
-    const served = Object.entries<ServiceDefinition[string]>(loadedService(service)).flatMap(([name, method]) => {
-      const handler = handlers.get(method.path);
-      return handler === undefined ? [] : [{ name, method, handler }];
-    });
-    server.addService(
-      Object.fromEntries(served.map(({ name, method }) => [name, method])),
-      Object.fromEntries(served.map(({ name, handler }) => [name, handler])),
-    );
+    const methods: Record<string, ServiceDefinition[string] & LargeRequestRule> = {};
+    const handlers: UntypedServiceImplementation = {};
+    for (const [name, method] of Object.entries(loadedService(service))) {
+      const row = byPath.get(method.path);
+      if (row === undefined) continue;
+      methods[name] = { ...method, contentPath: row.contentPath };
+      handlers[name] = row.handler(calls, edge);
+    }
+    server.addService(methods, handlers);
   }
 }

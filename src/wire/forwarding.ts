@@ -29,12 +29,6 @@ export function tunnelHeaders(received: Metadata): Metadata {
 
 export const isTunnelled = (headers: Metadata): boolean => headers.get(DESTINATION_KEY).length > 0;
 
-/** The streams that need a particular broker. Any broker serves the others. */
-const FORWARDED_STREAMS = /\/(Produce|Subscribe|Join|Work|WatchJobs|EndTransactions)$/;
-
-export const isForwardable = ({ path, responseStream }: { readonly path: string; readonly responseStream: boolean }): boolean =>
-  !responseStream || FORWARDED_STREAMS.test(path);
-
 export function forwardingHeaders(caller?: Caller, headers: Metadata = new Metadata()): Metadata {
   headers.set(FORWARDED_KEY, "1");
   if (caller !== undefined && caller.address !== "") headers.set(ADDRESS_KEY, caller.address);

@@ -30,6 +30,7 @@ export const copyMethods: readonly MethodRow[] = [
         lookup,
       ),
     usage: { request: ({ batches }) => writeOf(ofCopies(batches)) },
+    contentPath: [6, 9], // batches.records
     handle: writeCopy,
   }),
 ];

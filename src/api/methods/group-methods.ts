@@ -64,6 +64,7 @@ export const transactionMethods: readonly MethodRow[] = [
     needs: ({ topics, progress }, lookup) => [...topics.map(({ topic }) => onTopic("write", topic)), ...toProgress(progress, lookup)],
     usage: { request: ({ topics }) => writeOf(ofRecords(topics.flatMap(({ records }) => records))) },
     ids: ({ progress }) => ({ queues: queuesOf(progress) }),
+    contentPath: [1, 3, 2], // topics.records.value
     handle: (edge, request, context) => transact(edge, edge.wholeTransactions, request, context),
   }),
   unary(transactionService.RegisterProducer, {

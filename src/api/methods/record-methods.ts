@@ -19,6 +19,7 @@ export const produceMethods: readonly MethodRow[] = [
     usage: { request: ({ batches }) => writeOf(ofBatches(batches.map(({ batch }) => batch))) },
     ids: ({ batches }) => ({ producers: batches.map(({ batch }) => batch?.producerId ?? 0) }),
     isTunnelled: true,
+    contentPath: [1, 6, 13], // batches.batch.records
     open: (edge, stream) => new ProduceStream(edgeOfStream(edge, stream), stream),
   }),
   unary(produceService.Append, {
@@ -27,10 +28,12 @@ export const produceMethods: readonly MethodRow[] = [
     needs: ({ topic, producerId }, lookup) => [onTopic("write", topic), ...asProducer(lookup, producerId)],
     usage: { request: ({ records }) => writeOf(ofRecords(records)) },
     ids: ({ producerId }) => ({ producers: [producerId] }),
+    contentPath: [3, 2], // records.value
     handle: append,
   }),
   bidiStream(produceService.Send, {
     steps: { topic: bySession, partition: "follows", records: "follows", stopOnError: "follows" },
+    contentPath: [3, 2], // records.value
     open: (edge, stream) => new SendStream(edge, stream),
   }),
   unary(produceService.InitProducer, {

@@ -1,7 +1,6 @@
 import type { ServiceDefinition, UntypedServiceImplementation } from "@grpc/grpc-js";
 import type { Clock } from "../../base/ports.js";
 import { peerServerOptions } from "../../wire/channel-options.js";
-import { isForwardable } from "../../wire/forwarding.js";
 import { bindServer, stopServer } from "../../wire/server/grpc-server.js";
 import { loadedService } from "../../wire/server/loaded-service.js";
 import type { CreateServer, RpcServer } from "../../wire/transport.js";
@@ -29,8 +28,7 @@ export class PeerServer {
 
   /** Serves a public service for the requests and streams that other brokers forward. */
   addService(service: ServiceDefinition, handlers: UntypedServiceImplementation): void {
-    const forwardable = Object.entries(service).filter(([, method]) => isForwardable(method));
-    this.#server.addService(Object.fromEntries(forwardable), handlers);
+    this.#server.addService(service, handlers);
   }
 
   stop(graceMs: number): Promise<void> {

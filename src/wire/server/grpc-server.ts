@@ -146,6 +146,7 @@ export class GrpcServer extends Server implements RpcServer {
     }
     super.addService(service, adapted);
     this.#guard.addService(service);
+    this.#largeRequests?.addService(service);
   }
 
   override tryShutdown(done: (error?: Error) => void): void {

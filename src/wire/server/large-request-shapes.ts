@@ -1,25 +1,15 @@
-/** The methods whose requests may exceed the usual size, and the fields that may make them so large. */
+/** The fields that may make a request exceed the usual size. */
 import { MalformedError, ProtoReader } from "../protobuf/proto-reader.js";
 import { WireType } from "../protobuf/tags.js";
 
 /** The numbers of the nested fields that lead to the bytes of a batch or of a value. */
 export type ContentPath = readonly number[];
 
-export const CONTENT_PATHS: ReadonlyMap<string, ContentPath> = new Map([
-  // batches.batch.records
-  ["/quire.v1.ProduceService/Produce", [1, 6, 13]],
-  // records.value
-  ["/quire.v1.ProduceService/Append", [3, 2]],
-  ["/quire.v1.ProduceService/Send", [3, 2]],
-  // topics.records.value
-  ["/quire.v1.TransactionService/Transact", [1, 3, 2]],
-  // batches.records
-  ["/quire.v1.CopyService/WriteCopy", [6, 9]],
-  // records
-  ["/quire.v1.BackupService/RestoreMqttRetained", [3]],
-  // messages.body
-  ["/apache.rocketmq.v2.MessagingService/SendMessage", [1, 4]],
-]);
+/** A member of the definition with which a server gets a method. */
+export interface LargeRequestRule {
+  /** Lets a request exceed the usual size by the content at this path. */
+  readonly contentPath?: ContentPath | undefined;
+}
 
 /**
  * Whether a request is well-formed, and has at most `bytesMax` beside the fields at the end of `path`. Decoders do not look into those fields. All other bytes

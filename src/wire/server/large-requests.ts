@@ -7,7 +7,7 @@ import type { Clock, Timer } from "../../base/ports.js";
 import { PREFIX_BYTES } from "../protobuf/message-parts.js";
 import { toStatusObject } from "../status.js";
 import type { ArrivingCall } from "../transport.js";
-import { CONTENT_PATHS, type ContentPath, isMostlyContent } from "./large-request-shapes.js";
+import { type ContentPath, isMostlyContent, type LargeRequestRule } from "./large-request-shapes.js";
 
 export const largeRequestLimits = {
   /** The size of the large requests of one server, from their first bytes until their handlers have finished with them. */
@@ -69,6 +69,7 @@ export class LargeRequests {
   /** Rejects if the caller may not send a large request. */
   checkCaller: (call: ArrivingCall) => Promise<void> = async () => {};
   readonly #options: LargeRequestsOptions;
+  readonly #contentPaths = new Map<string, ContentPath | undefined>();
   readonly #calls = new WeakMap<Metadata, Call>();
   readonly #waiting = new Set<LargeRequest>();
   readonly #admitted = new Set<LargeRequest>();
@@ -78,10 +79,14 @@ export class LargeRequests {
     this.#options = options;
   }
 
+  addService(service: Readonly<Record<string, LargeRequestRule & { readonly path: string }>>): void {
+    for (const { path, contentPath } of Object.values(service)) this.#contentPaths.set(path, contentPath);
+  }
+
   /** It must get the call of grpc-js itself, not the result of another interceptor. */
   readonly intercept: ServerInterceptor = ({ path }, intercepted) => {
     const internals = intercepted as unknown as CallInternals;
-    const content = CONTENT_PATHS.get(path);
+    const content = this.#contentPaths.get(path);
     // A few KiB of gzip could otherwise become a large request without any budget.
     internals.maxReceiveMessageSize = this.#options.usualBytes;
     if (content === undefined) internals.decoder.maxReadMessageLength = this.#options.usualBytes;

@@ -4,6 +4,7 @@ import http2 from "node:http2";
 import { type TestContext, test } from "node:test";
 import type * as grpc from "@grpc/grpc-js";
 import { status } from "@grpc/grpc-js";
+import { createMethodTable } from "../../../src/api/method-table.js";
 import { QuireError } from "../../../src/base/errors.js";
 import { MIB } from "../../../src/base/limits.js";
 import { publicServerOptions } from "../../../src/wire/channel-options.js";
@@ -52,7 +53,8 @@ async function serve(context: TestContext) {
     streams.push(call);
     call.on("error", () => {}).on("data", ({ length }: Buffer) => received.push(Math.round(length / MIB)) && call.pause());
   };
-  server.addService({ send: method(SEND), other: method(OTHER) }, { send: keep, other: keep });
+  const methods = { send: { ...method(SEND), contentPath: createMethodTable().get(SEND)?.contentPath }, other: method(OTHER) };
+  server.addService(methods, { send: keep, other: keep });
   const port = await bindServer(server, "127.0.0.1:0", "listen");
   context.after(() => server.forceShutdown());
   /** `code` is the status of a call that has ended before its first response. */

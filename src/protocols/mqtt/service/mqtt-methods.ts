@@ -70,6 +70,7 @@ const backupMethods: readonly MethodRow[] = [
     writes: true,
     needs: ({ topic }) => [onTopic("write", topic), onTopic("alter", topic)],
     usage: { request: ({ records }) => writeOf({ records: 0, bytes: records.length }) },
+    contentPath: [3], // records
     handle: mqttBackup.restoreRetained,
   }),
   // The pages contain no payloads.
