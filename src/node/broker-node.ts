@@ -12,6 +12,7 @@ import { OwnLeaderships } from "../core/cluster/own-leaderships.js";
 import { LinkCalls } from "../core/links/link-calls.js";
 import { PeerStreams } from "../core/links/peer-streams.js";
 import type { LogSettings } from "../core/storage/log.js";
+import type { Protocol } from "../protocols/protocol.js";
 import type { Outcome } from "../server/routing/peer-outcome.js";
 import { queueCluster } from "../server/routing/queues/queue-cluster.js";
 import type { Routing } from "../server/routing/routing.js";
@@ -48,7 +49,7 @@ const METADATA_LOG: LogSettings = { segmentBytes: 8 * 1024 * 1024, segmentAgeMs:
 const STREAM_GRACE_MS = 2_000;
 
 /** Creates the parts of a broker, in the order of their dependencies. */
-function createParts(context: BrokerContext, observer: ReplicaManagerObserver | undefined) {
+function createParts(context: BrokerContext, installed: readonly Protocol[], observer: ReplicaManagerObserver | undefined) {
   const { self, membership, disk, ports, logger, metrics } = context;
   const { clock } = ports;
   const hasRoomAt = (broker: NodeId): boolean => (broker === self.nodeId ? disk.space.room : network.diskRoomOf(broker)) === "enough";
@@ -91,7 +92,7 @@ function createParts(context: BrokerContext, observer: ReplicaManagerObserver | 
   });
   observer?.routed?.(routing);
   const statistics = createStatistics(context, { view, replicas, dataPlane, routing, tiers, protocols: () => protocols.all, clientServer: () => clientServer });
-  const protocols: RunningProtocols = startProtocols(context, { routing, replicas, leaderServices: dataPlane.services, statistics });
+  const protocols: RunningProtocols = startProtocols(context, installed, { routing, replicas, leaderServices: dataPlane.services, statistics });
   const guards = createClientGuards(context, routing);
   const clientServer: PublicServer = createClientServer(context, { routing, tunnelStreams, controlPlane, protocols, statistics, ...guards });
   addPartitionGauges(metrics, { view, replicas });
@@ -126,9 +127,9 @@ export class BrokerNode {
   readonly #listeners = new Listeners();
   #backgroundJobs: BackgroundJobs | undefined;
 
-  constructor(context: BrokerContext, observer?: ReplicaManagerObserver) {
+  constructor(context: BrokerContext, protocols: readonly Protocol[], observer?: ReplicaManagerObserver) {
     this.#context = context;
-    this.parts = createParts(context, observer);
+    this.parts = createParts(context, protocols, observer);
   }
 
   /** Says why this broker should get no requests. Undefined while `grpc.health.v1` reports SERVING. */

@@ -8,6 +8,8 @@ import { PeerClient } from "../core/links/peer-client.js";
 import type { PeerHandlersOptions } from "../core/links/peer-handlers.js";
 import { PeerServer } from "../core/links/peer-server.js";
 import { peerTimingOf } from "../core/links/peer-timing.js";
+import { protocols } from "../installed/broker.js";
+import type { Protocol } from "../protocols/protocol.js";
 import type { Config } from "../server/config/settings.js";
 import { brokerInfoOf, resolveAddresses } from "./addresses.js";
 import { BrokerNode } from "./broker-node.js";
@@ -34,6 +36,8 @@ export interface StartOptions {
   readonly httpAddress?: string;
   /** Default: `systemPorts`. */
   readonly ports?: BrokerPorts;
+  /** Default: the installed ones. `config` must have their settings. */
+  readonly protocols?: readonly Protocol[];
   /** Used only by the simulation. */
   readonly observer?: ReplicaManagerObserver;
   /** Cancels the start while it waits for other brokers. After the start, use `stop`. */
@@ -119,7 +123,7 @@ export async function startBroker(config: Config, options: StartOptions = {}): P
     const place = await notePlace({ config, ports, folder: disk.folder, founding: membership.founding, self });
     const shared = { disk, place, transport, peerClient, formationPeers, ports, heldPorts, logger, metrics, durations, audit };
     const context = { ...shared, config, membership, self, listen: addresses.listen, httpAddress, listeners: addresses.listeners, fatal: fail };
-    const created = new BrokerNode(context, options.observer);
+    const created = new BrokerNode(context, options.protocols ?? protocols, options.observer);
     node = created;
     created.parts.clientServer.addForwardedServices(peerServer);
     undo.push(() => created.stop());

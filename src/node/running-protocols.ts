@@ -1,5 +1,4 @@
 import { assert } from "../base/assert.js";
-import { protocols } from "../installed/broker.js";
 import type { Host, Protocol, RunningProtocol } from "../protocols/protocol.js";
 import type { BrokerContext } from "./broker-context.js";
 import { recordCodec } from "./record-codec.js";
@@ -32,6 +31,7 @@ export class RunningProtocols {
 
 export function startProtocols(
   { config, logger, metrics }: BrokerContext,
+  protocols: readonly Protocol[],
   parts: Pick<Host, "routing" | "replicas" | "leaderServices" | "statistics">,
 ): RunningProtocols {
   return new RunningProtocols(protocols, { ...parts, config, topicDefaults: topicDefaultsOf(config), release, records: recordCodec, logger, metrics });

@@ -16,11 +16,11 @@ import type { BrokerReporter } from "../server/statistics/broker-reporter.js";
 import type { FindProblems } from "../server/statistics/problems/findings.js";
 import type { Statistics } from "../server/statistics/statistics.js";
 
-export interface Protocol<Running extends RunningProtocol = RunningProtocol> {
+export interface Protocol {
   /** The name of its folder, its settings and its listener. */
   readonly name: string;
   /** Every broker calls it, also if the listener is off, because any broker may lead the protocol's partitions or be the controller. No replica is open yet. */
-  start(host: Host): Running;
+  start(host: Host): RunningProtocol;
 }
 
 /** What a broker offers to a protocol. */
