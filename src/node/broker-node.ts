@@ -81,7 +81,6 @@ function createParts(context: BrokerContext, installed: readonly Protocol[], obs
   const relayStreams = new PeerStreams({ dial: context.transport.dial, clock, metrics, view, windowBytes: limits.tunnelWindowBytes });
   const routing = createRequestRouting(context, {
     view,
-    replicas,
     tiers,
     controlPlane,
     dataPlane,
@@ -90,9 +89,9 @@ function createParts(context: BrokerContext, installed: readonly Protocol[], obs
     relayStreams,
     protocols: () => protocols.all,
   });
-  observer?.routed?.(routing);
   const statistics = createStatistics(context, { view, replicas, dataPlane, routing, tiers, protocols: () => protocols.all, clientServer: () => clientServer });
   const protocols: RunningProtocols = startProtocols(context, installed, { routing, replicas, leaderServices: dataPlane.services, statistics });
+  observer?.routed?.(routing, protocols.all);
   const guards = createClientGuards(context, routing);
   const clientServer: PublicServer = createClientServer(context, { routing, tunnelStreams, controlPlane, protocols, statistics, ...guards });
   addPartitionGauges(metrics, { view, replicas });

@@ -8,6 +8,7 @@ import type { Reconciler } from "../core/cluster/reconciler.js";
 import type { PeerNetwork } from "../core/links/peer-network.js";
 import { LocalReplicaManager, type ReplicaManagerOptions } from "../core/replica/replica-manager.js";
 import type { Replica } from "../core/replica/replica-ports.js";
+import type { RunningProtocol } from "../protocols/protocol.js";
 import type { Routing } from "../server/routing/routing.js";
 import type { BrokerContext } from "./broker-context.js";
 import { stateMachines } from "./state-machines.js";
@@ -17,8 +18,8 @@ export interface ReplicaManagerObserver {
   /** Returns a copy of the replica manager's options, in which the ports also report their calls to the simulation. */
   decorate(options: ReplicaManagerOptions): ReplicaManagerOptions;
   created(replicas: LocalReplicaManager): void;
-  /** Lets a scenario make requests without a protocol. */
-  routed?(routing: Routing): void;
+  /** Lets a scenario make requests without a listener. */
+  routed?(routing: Routing, protocols: readonly RunningProtocol[]): void;
 }
 
 interface ReplicaManagerParts {

@@ -10,19 +10,14 @@ import type { LocalView } from "../core/cluster/local-view.js";
 import { ForwardedCalls } from "../core/links/forwarded-calls.js";
 import { dialledPipe } from "../core/links/peer-pipes.js";
 import type { PeerStreams } from "../core/links/peer-streams.js";
-import type { ReplicaManager } from "../core/replica/replica-ports.js";
-import { amqpConfig } from "../protocols/amqp/model/amqp-settings.js";
-import { mqttConfig } from "../protocols/mqtt/model/mqtt-settings.js";
 import type { RunningProtocol } from "../protocols/protocol.js";
 import { createRouting, type Routing } from "../server/routing/routing.js";
 import { RuleWaivers } from "../server/security/rule-waivers.js";
 import type { BrokerContext } from "./broker-context.js";
 import type { ControlPlane } from "./create-control-plane.js";
-import { recordCodec } from "./record-codec.js";
 
 interface RequestRoutingParts {
   readonly tiers: LocalTiers | undefined;
-  readonly replicas: Pick<ReplicaManager, "get">;
   readonly view: LocalView;
   readonly controlPlane: ControlPlane;
   readonly dataPlane: LocalDataPlane;
@@ -41,7 +36,7 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
   const { view, controlPlane, dataPlane, coordinator } = parts;
   const { clock, random } = ports;
   const calls = new ForwardedCalls(peerClient, view, metrics);
-  const routing: Routing = createRouting(
+  return createRouting(
     {
       view,
       admin: controlPlane.controller,
@@ -53,27 +48,15 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
       queuesAdmin: controlPlane.controller,
       transactions: dataPlane.transactions,
       accessAdmin: controlPlane.controller,
-      amqpConfirmNeeds: amqpConfig(config).confirmNeeds,
       operationsAdmin: { ...controlPlane.controller, store: parts.tiers?.keeper.admin },
       clock,
       time: disk.time,
       administrators: config.auth.administrators,
-      relay: { pipeTo: (broker) => dialRelay(broker), electionTimeoutMs: config.timing.electionTimeoutMs },
-      mqttBroker: {
-        strictMessages: mqttConfig(config).strictMessages,
-        emojiNames: mqttConfig(config).emojiNames,
-        partitions: dataPlane.partitions,
-        records: recordCodec,
-        retained: dataPlane.services,
-        logger: logger.child({ part: "mqtt" }),
-        replicaOf: (id) => parts.replicas.get(id),
-      },
       random,
       brokerMetrics: metrics,
       audit,
       toDeleteTopic: (topic) => parts.protocols().flatMap((protocol) => protocol.toDeleteTopic?.(topic) ?? []),
       waivers: config.auth.strictRules ? undefined : new RuleWaivers(audit, logger.child({ part: "rules" })),
-      suspendedRouteMs: amqpConfig(config).suspendedRouteMs,
     },
     {
       connect: (broker, context) => new GrpcRemoteBroker(calls, broker, context),
@@ -90,6 +73,4 @@ export function createRequestRouting({ config, disk, peerClient, ports, metrics,
       },
     },
   );
-  const dialRelay = routing.peers.pipe("Relay", (pipe) => routing.amqp.temporary.accept(pipe));
-  return routing;
 }

@@ -5,12 +5,12 @@ import type { MethodRow } from "../api/method-row.js";
 import type { Permission } from "../base/access/access.js";
 import type { Logger, Metrics } from "../base/ports.js";
 import type { RecordCodec } from "../core/broker/formats/record-codec.js";
-import type { ServedQueueCluster } from "../core/broker/queues/queues-port.js";
 import type { LeaderServices } from "../core/broker/leader-services.js";
+import type { ServedQueueCluster } from "../core/broker/queues/queues-port.js";
 import type { TopicSettings } from "../core/cluster/view.js";
 import type { ReplicaManager } from "../core/replica/replica-ports.js";
 import type { Config } from "../server/config/settings.js";
-import type { GrpcListenerParts, Listener, ListenerParts, ManagementParts } from "../server/listener/listener.js";
+import type { GrpcPortParts, Listener, ListenerParts, ManagementParts } from "../server/listener/listener.js";
 import type { Routing } from "../server/routing/routing.js";
 import type { BrokerReporter } from "../server/statistics/broker-reporter.js";
 import type { FindProblems } from "../server/statistics/problems/findings.js";
@@ -41,10 +41,12 @@ export interface Host {
 
 /** A protocol on one broker. */
 export interface RunningProtocol {
+  /** The host's routing with the protocol's own parts. Only the simulation reads it. */
+  readonly routing?: Routing;
   /** Its RPCs. */
   readonly methods?: readonly MethodRow[];
   /** Called only if the protocol's port is on. Load the listener with `import()`, so that other brokers do not pay for it. */
-  listen(parts: ListenerParts & GrpcListenerParts): Promise<Listener>;
+  listen(parts: ListenerParts & GrpcPortParts): Promise<Listener>;
   /** Returns the listener of a second port, which is not advertised to clients, or undefined if that port is off. */
   listenForManagement?(parts: ManagementParts): Promise<Listener | undefined>;
   /** Starts work that runs while the broker serves clients. It is stopped before the broker hands over its leaderships. */

@@ -6,7 +6,7 @@ import { type TestContext, test } from "node:test";
 import { NEWEST_FEATURE_LEVEL } from "../../src/base/feature-level.js";
 import type { ProtocolSettings } from "../../src/base/settings/protocol-settings.js";
 import { holdProcess } from "../../src/base/system-ports.js";
-import { startBroker } from "../../src/node/broker-bundle.js";
+import { startBroker } from "../../src/node/broker.js";
 import type { Host, Protocol } from "../../src/protocols/protocol.js";
 import { resolveSettings } from "../../src/server/config/resolve.js";
 import { settingTable } from "../../src/server/config/settings.js";

@@ -5,16 +5,19 @@ import type { Host, Protocol } from "../protocol.js";
 import { AMQP_MANAGEMENT, amqpConfig } from "./model/amqp-settings.js";
 import { amqpMethods } from "./service/amqp-methods.js";
 import { addAmqpMetrics } from "./service/amqp-metrics.js";
+import { createAmqpParts } from "./service/amqp-parts.js";
 import type { AmqpRouting } from "./service/amqp-routing.js";
 import { servedQueues } from "./service/stored/served-queues.js";
+import { amqpAdmin } from "./state/amqp-admin.js";
 
 export const amqpProtocol: Protocol = {
   name: "amqp",
   start(host) {
     const { config, statistics, metrics } = host;
-    const routing: AmqpRouting = host.routing;
+    const routing = createAmqpRouting(host);
     addAmqpMetrics(metrics, routing, () => statistics.own.latest()?.queues ?? []);
     return {
+      routing,
       methods: withParts(routing, amqpMethods),
       async listen(parts) {
         const { AmqpListener } = await import("./listener/amqp-listener.js");
@@ -26,6 +29,22 @@ export const amqpProtocol: Protocol = {
     };
   },
 };
+
+function createAmqpRouting({ routing: core, config }: Host): AmqpRouting {
+  const { confirmNeeds, suspendedRouteMs } = amqpConfig(config);
+  const routing: AmqpRouting = {
+    ...core,
+    get amqp() {
+      return amqp;
+    },
+    amqpAdmin: amqpAdmin(core),
+    relay: { pipeTo: core.peers.pipe("Relay", (pipe) => amqp.temporary.accept(pipe)), electionTimeoutMs: config.timing.electionTimeoutMs },
+    amqpConfirmNeeds: confirmNeeds,
+    suspendedRouteMs,
+  };
+  const amqp = createAmqpParts(routing);
+  return routing;
+}
 
 async function listenForManagement(host: Host, routing: AmqpRouting, { ports, sockets, guards }: ManagementParts): Promise<Listener | undefined> {
   const { http, advertise } = host.config;

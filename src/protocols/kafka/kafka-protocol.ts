@@ -37,6 +37,7 @@ export const kafkaProtocol: Protocol = {
 
 async function listen({ config, topicDefaults, replicas, statistics }: Host, routing: KafkaRouting, parts: ListenerParts): Promise<Listener> {
   const { KafkaListener } = await import("./listener/server/listener.js");
+  const kafka = kafkaConfig(config);
   return new KafkaListener({
     ...parts,
     routing,
@@ -44,21 +45,21 @@ async function listen({ config, topicDefaults, replicas, statistics }: Host, rou
     settings: {
       recordBytesMax: config.produce.recordBytesMax,
       batchBytesMax: config.produce.batchBytesMax,
-      autoCreateTopics: kafkaConfig(config).autoCreateTopics,
-      defaultPartitions: kafkaConfig(config).defaultPartitions,
+      autoCreateTopics: kafka.autoCreateTopics,
+      defaultPartitions: kafka.defaultPartitions,
       topicDefaults,
       localRetentionMs: config.topics.localRetentionMs,
       hasStore: config.tiering.store !== "",
       dataFolder: resolve(config.dataFolder),
       described: {
-        listen: kafkaConfig(config).listen,
+        listen: kafka.listen,
         hasTls: config.tls.certFile !== "",
         hasLogins: config.auth.mode !== "off",
         retentionCheckMs: config.retention.checkMs,
         groupExpireMs: config.groups.expireMs,
         producerExpireMs: config.producers.expireMs,
-        initialRebalanceDelayMs: kafkaConfig(config).initialRebalanceDelayMs,
-        sessionTimeoutMs: kafkaConfig(config).sessionTimeoutMs,
+        initialRebalanceDelayMs: kafka.initialRebalanceDelayMs,
+        sessionTimeoutMs: kafka.sessionTimeoutMs,
       },
     },
     logBytesOf: (replicaSetId) => replicas.get(replicaSetId)?.log.bytes,

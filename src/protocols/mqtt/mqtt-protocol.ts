@@ -6,6 +6,7 @@ import { mqttConfig } from "./model/mqtt-settings.js";
 import { FormerExpiry } from "./service/mappings/former-expiry.js";
 import { mqttMethods } from "./service/mqtt-methods.js";
 import { addMqttMetrics } from "./service/mqtt-metrics.js";
+import { MqttParts } from "./service/mqtt-parts.js";
 import { mqttProblems } from "./service/mqtt-problems.js";
 import type { MqttRouting } from "./service/mqtt-routing.js";
 import { toDeleteTopic } from "./service/to-delete-topic.js";
@@ -14,10 +15,11 @@ import { MqttSubscribers } from "./state/mappings/mqtt-subscribers.js";
 export const mqttProtocol: Protocol = {
   name: "mqtt",
   start(host) {
-    const routing: MqttRouting = host.routing;
+    const routing = createMqttRouting(host);
     routing.dataPlane.parts.subscribers = new MqttSubscribers(host.leaderServices, routing.mqttBroker.strictMessages);
     addMqttMetrics(host.metrics, routing);
     return {
+      routing,
       methods: withParts(routing, mqttMethods),
       listen: (parts) => listen(host, routing, parts),
       startJob: () => new FormerExpiry(routing),
@@ -28,6 +30,27 @@ export const mqttProtocol: Protocol = {
     };
   },
 };
+
+function createMqttRouting({ routing: core, config, leaderServices, records, replicas, logger }: Host): MqttRouting {
+  const { strictMessages, emojiNames } = mqttConfig(config);
+  const routing: MqttRouting = {
+    ...core,
+    get mqtt() {
+      return mqtt;
+    },
+    mqttBroker: {
+      strictMessages,
+      emojiNames,
+      partitions: leaderServices.partitions,
+      records,
+      retained: leaderServices,
+      logger: logger.child({ part: "mqtt" }),
+      replicaOf: (id) => replicas.get(id),
+    },
+  };
+  const mqtt = new MqttParts(routing);
+  return routing;
+}
 
 async function listen({ config }: Host, { mqtt, clock, random }: MqttRouting, { port, sockets }: ListenerParts): Promise<Listener> {
   const { mqttListener } = await import("./listener/mqtt-listener.js");

@@ -46,7 +46,7 @@ export interface ListenerParts {
 }
 
 /** What a listener over gRPC needs in place of `sockets`. */
-export interface GrpcListenerParts {
+export interface GrpcPortParts {
   readonly guards: ClientGuards;
   grpcServerOf(protocol: string): CreateServer;
 }

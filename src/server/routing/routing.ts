@@ -10,15 +10,6 @@ import type { AccessAdmin } from "../../core/cluster/access-info.js";
 import type { GroupsAdmin, GroupsView } from "../../core/cluster/group-info.js";
 import type { QueuesAdmin } from "../../core/cluster/queue-info.js";
 import type { ClusterAdmin, ClusterView } from "../../core/cluster/view.js";
-import { type AmqpParts, createAmqpParts } from "../../protocols/amqp/service/amqp-parts.js";
-import type { RelayOptions } from "../../protocols/amqp/service/temporary/temporary-parts.js";
-import type { ConfirmNeeds } from "../../protocols/amqp/service/topology-port.js";
-import { amqpAdmin } from "../../protocols/amqp/state/amqp-admin.js";
-import type { AmqpAdmin } from "../../protocols/amqp/state/amqp-info.js";
-import type { MqttBroker } from "../../protocols/mqtt/service/mqtt-broker.js";
-import { MqttParts } from "../../protocols/mqtt/service/mqtt-parts.js";
-import { defineHalfCalls, type HalfCalls } from "../../protocols/rocketmq/service/half-requests.js";
-import { LiveProducers } from "../../protocols/rocketmq/service/live-producers.js";
 import type { Audit } from "../security/audit.js";
 import { AuthorRights } from "../security/author-rights.js";
 import type { RuleWaivers } from "../security/rule-waivers.js";
@@ -61,39 +52,26 @@ export interface LocalBroker {
   readonly waivers?: RuleWaivers | undefined;
   /** See `RunningProtocol.toDeleteTopic`. */
   readonly toDeleteTopic?: ((topic: string) => readonly Permission[]) | undefined;
-  /** See `amqp.suspendedRouteMs`. */
-  readonly suspendedRouteMs?: number;
-  /** Connects the temporary queues of AMQP with other brokers. */
-  readonly relay?: RelayOptions | undefined;
-  /** Default: `controller`. */
-  readonly amqpConfirmNeeds?: ConfirmNeeds | undefined;
-  /** Absent only in tests that do not use MQTT. */
-  readonly mqttBroker?: MqttBroker;
 }
 
 /** This broker and its access to other brokers: the first argument of most functions in this folder. */
 export interface Routing extends LocalBroker {
   readonly brokerMetrics: Metrics;
   readonly authorRights: AuthorRights;
-  readonly amqp: AmqpParts;
-  readonly mqtt: MqttParts;
-  readonly amqpAdmin: AmqpAdmin;
-  readonly mqttBroker: MqttBroker;
   readonly forwarder: Forwarder;
   readonly peers: Peers;
   readonly controllerCalls: ControllerCalls;
   readonly queueCalls: QueueCalls;
   readonly transactionCalls: TransactionCalls;
-  readonly halfCalls: HalfCalls;
-  readonly liveProducers: LiveProducers;
   readonly feeds: Feeds;
   readonly topicLookup: TopicLookup;
   readonly accessCatchUp: AccessCatchUp;
   /** Limits the total size of the batches in forwarded requests that are still unanswered. */
   readonly forwardedBytes: InflightBytes;
+  /** The ids of the producers that this broker runs itself. */
+  readonly ownProducerIds: ProducerIds;
   readonly writer: Writer;
   readonly openWorkChannel: OpenWorkChannel;
-  readonly relay: RelayOptions | undefined;
 }
 
 export interface RoutingOptions {
@@ -125,15 +103,6 @@ export function createRouting(
     queuesAdmin,
     transactions,
     accessAdmin,
-    amqpAdmin: amqpAdmin(broker),
-    amqpConfirmNeeds: broker.amqpConfirmNeeds,
-    get amqp() {
-      return amqp;
-    },
-    get mqtt() {
-      return mqtt as MqttParts;
-    },
-    mqttBroker: broker.mqttBroker as MqttBroker,
     operationsAdmin: broker.operationsAdmin,
     clock,
     time,
@@ -142,7 +111,6 @@ export function createRouting(
     brokerMetrics: broker.brokerMetrics ?? noOpMetrics,
     waivers: broker.waivers,
     toDeleteTopic: broker.toDeleteTopic,
-    suspendedRouteMs: broker.suspendedRouteMs ?? 0,
     authorRights: new AuthorRights({
       view,
       clock,
@@ -151,7 +119,6 @@ export function createRouting(
       waivers: broker.waivers,
       metrics: broker.brokerMetrics ?? noOpMetrics,
     }),
-    liveProducers: new LiveProducers(),
     feeds: new Feeds({ view, dataPlane, clock, random, remoteReads }),
     topicLookup,
     accessCatchUp: new AccessCatchUp({ view, clock, accessAdmin, forwarder }),
@@ -166,20 +133,16 @@ export function createRouting(
     get transactionCalls() {
       return transactionCalls;
     },
-    get halfCalls() {
-      return halfCalls;
-    },
     openWorkChannel,
-    relay: broker.relay,
     forwardedBytes: new InflightBytes(forwardedBytesMax, clock),
+    get ownProducerIds() {
+      return producerIds;
+    },
     writer: new Writer({ ...writes, view, clock, dataPlane, takeProducerId: () => producerIds.take(WRITER_OWNER) }),
   };
   const controllerCalls = defineControllerCalls(routing);
   const queueCalls = defineQueueCalls(routing);
   const transactionCalls = defineTransactionCalls(routing);
-  const halfCalls = defineHalfCalls(routing);
   const producerIds = new ProducerIds(routing);
-  const amqp = createAmqpParts(routing, producerIds);
-  const mqtt = broker.mqttBroker && new MqttParts(routing, producerIds);
   return routing;
 }

@@ -10,6 +10,9 @@ import "../../../src/protocols/amqp/listener/amqp-listener.js";
 import "../../../src/protocols/mqtt/listener/mqtt-listener.js";
 import "../../../src/protocols/rocketmq/listener/rocketmq-listener.js";
 import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
+import type { AmqpRouting } from "../../../src/protocols/amqp/service/amqp-routing.js";
+import type { MqttRouting } from "../../../src/protocols/mqtt/service/mqtt-routing.js";
+import type { RunningProtocol } from "../../../src/protocols/protocol.js";
 import type { Routing } from "../../../src/server/routing/routing.js";
 import { listenerFlags } from "../../../src/testing/broker-configs.js";
 import { Machine } from "../../../src/testing/kernel/machine.js";
@@ -71,7 +74,8 @@ export class SimBroker {
   /** The machine is not in use: before its broker joins, and after its removal. */
   isOff: boolean;
   replicas: LocalReplicaManager | undefined;
-  routing: Routing | undefined;
+  /** With the parts of all protocols. */
+  routing: (AmqpRouting & MqttRouting) | undefined;
   readonly #options: SimBrokerOptions;
   #config: Config;
   #running: RunningBroker | undefined;
@@ -115,8 +119,8 @@ export class SimBroker {
       onEnd(this, reason);
       process.die();
     };
-    const routed = (routing: Routing): void => {
-      if (this.process === process) this.routing = routing;
+    const routed = (routing: Routing, protocols: readonly RunningProtocol[]): void => {
+      if (this.process === process) this.routing = Object.assign({}, routing, ...protocols.map((protocol) => protocol.routing));
     };
     const launch = async (): Promise<void> => {
       const observed = observer.observe(process, this.disk, (replicas) => {

@@ -1,6 +1,7 @@
 import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import type { Listener, ListenerParts, SocketListener } from "../../../server/listener/listener.js";
 import { amqpMetrics } from "../model/amqp-metrics.js";
+import type { AmqpRouting } from "../service/amqp-routing.js";
 import type { AmqpView } from "../state/amqp-info.js";
 import { amqpOf } from "../state/local-amqp.js";
 import { createParts } from "./channel/create-parts.js";
@@ -15,6 +16,7 @@ const LOGIN_MESSAGES = {
 };
 
 export interface AmqpListenerOptions extends Omit<ListenerParts, "openSession">, Partial<Pick<AmqpEdge, "createParts">> {
+  readonly routing: AmqpRouting;
   readonly settings: ServerIdentity;
 }
 

@@ -1,11 +1,13 @@
+import type { Edge } from "../../../api/edge.js";
 import { ADMIN_MS, type MethodRow, onlyFor, unary } from "../../../api/method-row.js";
 import { altersCluster, bySession, filtered } from "../../../api/security/needs.js";
 import { shortened } from "../../../base/shown.js";
 import { amqpService } from "../../../wire/services.js";
+import type { AmqpRouting } from "./amqp-routing.js";
 import * as amqp from "./amqp-service.js";
 
 /** The handlers of changes check the same permissions as the AMQP listener, and record each change. Brokers forward the changes as commands. */
-export const amqpMethods: readonly MethodRow[] = onlyFor("clients", [
+export const amqpMethods: readonly MethodRow<Edge & AmqpRouting>[] = onlyFor("clients", [
   unary(amqpService.ListAmqpObjects, { deadlineMs: ADMIN_MS, writes: false, needs: filtered, handle: amqp.listAmqpObjects }),
   unary(amqpService.DeclareAmqpObject, {
     deadlineMs: ADMIN_MS,

@@ -1,4 +1,3 @@
-import type { IdSource } from "../../../server/routing/transactions/transaction-steps.js";
 import { queueRulesOf, queueTypeOf } from "../model/queue-rules.js";
 import type { AmqpView } from "../state/amqp-info.js";
 import { amqpOf } from "../state/local-amqp.js";
@@ -18,13 +17,13 @@ export interface AmqpParts {
   readonly transactions: AmqpTransactions;
 }
 
-export function createAmqpParts(routing: AmqpRouting, producerIds: IdSource): AmqpParts {
+export function createAmqpParts(routing: AmqpRouting): AmqpParts {
   const temporary = createTemporaryQueues(routing, storedTopologyOf(amqpOf(routing.view)));
   return {
     topology: new LocalTopology(routing, temporary),
     calls: defineAmqpCalls(routing),
     temporary,
-    transactions: new AmqpTransactions(routing, producerIds),
+    transactions: new AmqpTransactions(routing, routing.ownProducerIds),
   };
 }
 

@@ -21,6 +21,7 @@ import { objectFrom, objectMessage, queueMessage } from "../model/object-message
 import { ttlPeriod, ttlPeriodsOf } from "../model/queue-ttl.js";
 import { encodeTable, tableBytes } from "../model/table-codec.js";
 import type { BindingSpec, FormerTtl } from "../model/topology.js";
+import type { AmqpRouting } from "./amqp-routing.js";
 import { declareObject, deleteObject } from "./definitions/change-objects.js";
 import { queueDescriber } from "./definitions/describe-queues.js";
 import { importFile } from "./definitions/import-definitions.js";
@@ -60,7 +61,7 @@ const rowOf = (key: string, object: AmqpObject, message = () => objectMessage(ob
 
 const keyOf = (...parts: readonly string[]): string => parts.join("\0");
 
-const ROWS: Readonly<Record<AmqpKind, (edge: Edge, selection: Selection, context: CallContext) => Row[] | Promise<Row[]>>> = {
+const ROWS: Readonly<Record<AmqpKind, (edge: Edge & AmqpRouting, selection: Selection, context: CallContext) => Row[] | Promise<Row[]>>> = {
   vhost: (edge, { chosenVhost, matches }, context) =>
     listObjects(edge, "vhost", chosenVhost, context)
       .filter(({ name }) => matches(name))
@@ -102,7 +103,7 @@ const ROWS: Readonly<Record<AmqpKind, (edge: Edge, selection: Selection, context
 const keyOfBinding = ({ vhost, source, destination, destinationType, routingKey, arguments: table }: BindingSpec): string =>
   keyOf(vhost, source, destination, destinationType, routingKey, table.length === 0 ? "" : createHash("sha256").update(encodeTable(table)).digest("base64"));
 
-const withCounts = (edge: Edge, name: string, context: CallContext) => ({
+const withCounts = (edge: Edge & AmqpRouting, name: string, context: CallContext) => ({
   name,
   defaultQueueType: edge.amqp.topology.defaultQueueType(name) ?? "",
   policies: listObjects(edge, "policy", name, context).length,
@@ -112,7 +113,7 @@ const withCounts = (edge: Edge, name: string, context: CallContext) => ({
 });
 
 export async function listAmqpObjects(
-  edge: Edge,
+  edge: Edge & AmqpRouting,
   request: messages.ListAmqpObjectsRequest,
   context: CallContext,
 ): Promise<Init<messages.ListAmqpObjectsResponse>> {
@@ -145,7 +146,11 @@ export async function listAmqpObjects(
   return { objects, nextPageToken, total: rows.length };
 }
 
-export async function declareAmqpObject(edge: Edge, { object, attach, authorship }: messages.DeclareAmqpObjectRequest, call: SessionCall): Promise<Empty> {
+export async function declareAmqpObject(
+  edge: Edge & AmqpRouting,
+  { object, attach, authorship }: messages.DeclareAmqpObjectRequest,
+  call: SessionCall,
+): Promise<Empty> {
   const parsed = parseObject(object);
   const authors = authorship ? parseAuthors(edge, authorship, call) : undefined;
   if (attach === null) await declareObject(edge, parsed, call, undefined, authors);
@@ -158,12 +163,16 @@ export async function declareAmqpObject(edge: Edge, { object, attach, authorship
   return {};
 }
 
-export async function deleteAmqpObject(edge: Edge, request: messages.DeleteAmqpObjectRequest, call: SessionCall): Promise<messages.DeleteAmqpObjectResponse> {
+export async function deleteAmqpObject(
+  edge: Edge & AmqpRouting,
+  request: messages.DeleteAmqpObjectRequest,
+  call: SessionCall,
+): Promise<messages.DeleteAmqpObjectResponse> {
   return { messages: await deleteObject(edge, parseObject(request.object), { ifUnused: request.ifUnused, ifEmpty: request.ifEmpty }, call) };
 }
 
 export async function purgeAmqpQueue(
-  { amqp }: Edge,
+  { amqp }: AmqpRouting,
   { vhost, name }: messages.PurgeAmqpQueueRequest,
   call: SessionCall,
 ): Promise<messages.PurgeAmqpQueueResponse> {
@@ -172,7 +181,7 @@ export async function purgeAmqpQueue(
 }
 
 export async function importDefinitions(
-  edge: Edge,
+  edge: Edge & AmqpRouting,
   { json, vhost, dryRun }: messages.ImportDefinitionsRequest,
   call: SessionCall,
 ): Promise<Init<messages.ImportDefinitionsResponse>> {

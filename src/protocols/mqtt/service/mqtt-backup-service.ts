@@ -15,9 +15,14 @@ import { checkMqttEnabled } from "../model/check-mqtt-enabled.js";
 import { mqttOf } from "../state/mappings/mqtt-mappings.js";
 import { checkPage } from "../state/sessions/backup/saved-rows.js";
 import * as retained from "./backup/retained-backup.js";
+import type { MqttRouting } from "./mqtt-routing.js";
 
 /** Answers from the view, because mirrors and the backups of other topics must work without a controller. */
-export async function listSources(edge: Edge, request: messages.ListMqttSourcesRequest, context: CallContext): Promise<Init<messages.ListMqttSourcesResponse>> {
+export async function listSources(
+  edge: Edge & MqttRouting,
+  request: messages.ListMqttSourcesRequest,
+  context: CallContext,
+): Promise<Init<messages.ListMqttSourcesResponse>> {
   checkReady(edge.view);
   checkMqttEnabled(edge.view.featureLevel);
   const coordinators = request.withCoordinators ? await edge.mqtt.backup.uses() : [];
@@ -25,12 +30,15 @@ export async function listSources(edge: Edge, request: messages.ListMqttSourcesR
   return { version, topics: topics.filter(({ topic }) => maySee(context, "topic", topic)), coordinators };
 }
 
-export async function exportRetained(edge: Edge, request: messages.ExportMqttRetainedRequest): Promise<Init<messages.ExportMqttRetainedResponse>> {
+export async function exportRetained(
+  edge: Edge & MqttRouting,
+  request: messages.ExportMqttRetainedRequest,
+): Promise<Init<messages.ExportMqttRetainedResponse>> {
   return await retained.exportRetained(edge, parsePartition(request), request.after);
 }
 
 export async function restoreRetained(
-  edge: Edge,
+  edge: Edge & MqttRouting,
   request: messages.RestoreMqttRetainedRequest,
   context: CallContext,
 ): Promise<Init<messages.RestoreMqttRetainedResponse>> {
@@ -41,18 +49,24 @@ export async function restoreRetained(
   return { skipped, nextOffset: range ? await retained.replayRetained(edge, at, { ...range, onlyOffsets: request.onlyOffsets }, context) : 0 };
 }
 
-export async function exportSessions(edge: Edge, request: messages.ExportMqttSessionsRequest): Promise<Init<messages.ExportMqttSessionsResponse>> {
+export async function exportSessions(
+  edge: Edge & MqttRouting,
+  request: messages.ExportMqttSessionsRequest,
+): Promise<Init<messages.ExportMqttSessionsResponse>> {
   return (await edge.mqtt.backup.export(parseCoordinator(request), request.pageToken)) ?? {};
 }
 
-export async function stageSessions(edge: Edge, request: messages.StageMqttSessionsRequest): Promise<Empty> {
+export async function stageSessions(edge: Edge & MqttRouting, request: messages.StageMqttSessionsRequest): Promise<Empty> {
   const [coordinator, origin, number] = [parseCoordinator(request), parseOrigin(request), offsetField(request.number, "number")];
   checkPage(request.page, (key) => partitionOfKey(Buffer.from(key), MQTT_PARTITIONS) === coordinator);
   await edge.mqtt.backup.stage(coordinator, origin, number, request.page);
   return {};
 }
 
-export async function restoreSessions(edge: Edge, request: messages.RestoreMqttSessionsRequest): Promise<Init<messages.RestoreMqttSessionsResponse>> {
+export async function restoreSessions(
+  edge: Edge & MqttRouting,
+  request: messages.RestoreMqttSessionsRequest,
+): Promise<Init<messages.RestoreMqttSessionsResponse>> {
   const topics = request.topics.map(({ savedTopicId, topic, endOffsets }, at) => ({
     savedTopicId: shortText(savedTopicId, `topics[${at}].saved_topic_id`),
     topic: topicName(topic, `topics[${at}].topic`),

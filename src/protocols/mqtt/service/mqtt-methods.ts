@@ -1,3 +1,4 @@
+import type { Edge } from "../../../api/edge.js";
 import { ADMIN_MS, LOOKUP_MS, type MethodRow, onlyFor, unary } from "../../../api/method-row.js";
 import { altersCluster, describesCluster } from "../../../api/security/needs.js";
 import { READ, writeOf } from "../../../api/security/usage.js";
@@ -9,9 +10,10 @@ import { mappingLimits } from "../model/mapping.js";
 import { mqttLimits } from "../model/mqtt-limits.js";
 import { listMappings, setMappings } from "./mappings/change-mappings.js";
 import * as mqttBackup from "./mqtt-backup-service.js";
+import type { MqttRouting } from "./mqtt-routing.js";
 import * as mqtt from "./mqtt-service.js";
 
-const adminMethods: readonly MethodRow[] = onlyFor("clients", [
+const adminMethods: readonly MethodRow<Edge & MqttRouting>[] = onlyFor("clients", [
   unary(mqttService.ListMqttMappings, { deadlineMs: LOOKUP_MS, writes: false, needs: describesCluster, handle: listMappings }),
   // A mapping decides who can read and write the messages of devices, so it needs the same permission as a rule.
   unary(mqttService.SetMqttMappings, {
@@ -50,7 +52,7 @@ const adminMethods: readonly MethodRow[] = onlyFor("clients", [
   }),
 ]);
 
-const backupMethods: readonly MethodRow[] = [
+const backupMethods: readonly MethodRow<Edge & MqttRouting>[] = [
   // The handler leaves out the topics that the user may not see.
   unary(backupService.ListMqttSources, {
     deadlineMs: ADMIN_MS,

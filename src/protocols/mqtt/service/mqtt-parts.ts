@@ -31,7 +31,7 @@ export class MqttParts {
   readonly producerIds: ProducerIds;
   readonly #stopping = new AbortController();
 
-  constructor(routing: MqttRouting, producerIds: ProducerIds) {
+  constructor(routing: MqttRouting) {
     setMaxListeners(0, this.stopped);
     this.calls = new LineCalls(routing, this.stopped);
     this.controllerCalls = defineMqttControllerCalls(routing);
@@ -44,7 +44,7 @@ export class MqttParts {
     this.coordinators = new Coordinators(routing, this.calls);
     this.sessions = new Host(routing);
     this.operator = new MqttOperator(routing, this.calls);
-    this.producerIds = producerIds;
+    this.producerIds = routing.ownProducerIds;
   }
 
   get stopped(): AbortSignal {

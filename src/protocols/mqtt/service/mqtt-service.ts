@@ -1,6 +1,5 @@
 /** The handlers of MqttService for sessions, shared groups and retained messages. */
 
-import type { Edge } from "../../../api/edge.js";
 import { integer, integerOr, refuseField } from "../../../api/validate.js";
 import { implied } from "../../../base/access/access.js";
 import { sumOf } from "../../../base/algorithms/sum-of.js";
@@ -18,14 +17,15 @@ import { mqttLimits } from "../model/mqtt-limits.js";
 import { isShared } from "../model/names.js";
 import type { ListQuery } from "./admin/local-state.js";
 import type { Page } from "./admin/pages.js";
+import type { MqttRouting } from "./mqtt-routing.js";
 
 const PAGE_SIZE = 100;
 /** A page of retained messages joins at most this many answers of leaders, and ends with the one that exceeds this size. */
 const RETAINED_PAGE = { reads: 32, bytes: MIB };
 
-export const getMqttSummary = ({ mqtt }: Edge) => mqtt.operator.summary();
+export const getMqttSummary = ({ mqtt }: MqttRouting) => mqtt.operator.summary();
 
-export async function listMqttClients({ mqtt }: Edge, request: wire.ListMqttClientsRequest) {
+export async function listMqttClients({ mqtt }: MqttRouting, request: wire.ListMqttClientsRequest) {
   const query = {
     ...queryOf(request),
     user: text(request.user, "user"),
@@ -36,28 +36,28 @@ export async function listMqttClients({ mqtt }: Edge, request: wire.ListMqttClie
   return { ...page, clients: page.rows.map(({ item }) => item), nextPageToken: tokenAfter(page, query) };
 }
 
-export async function getMqttClient({ mqtt }: Edge, { clientId }: wire.GetMqttClientRequest, context: CallContext) {
+export async function getMqttClient({ mqtt }: MqttRouting, { clientId }: wire.GetMqttClientRequest, context: CallContext) {
   const { will, ...detail } = await mqtt.operator.client(text(clientId, "client_id"));
   return { ...detail, will: will && messageFor(mqtt, context, will) };
 }
 
-export async function deleteMqttSession({ mqtt }: Edge, { clientId }: wire.DeleteMqttSessionRequest) {
+export async function deleteMqttSession({ mqtt }: MqttRouting, { clientId }: wire.DeleteMqttSessionRequest) {
   await mqtt.operator.deleteSession(text(clientId, "client_id"));
   return {};
 }
 
-export async function listMqttSharedGroups({ mqtt }: Edge, request: wire.ListMqttSharedGroupsRequest) {
+export async function listMqttSharedGroups({ mqtt }: MqttRouting, request: wire.ListMqttSharedGroupsRequest) {
   const query = queryOf(request);
   const page = await mqtt.operator.groups(query);
   return { ...page, groups: page.rows.map(({ item }) => item), nextPageToken: tokenAfter(page, query) };
 }
 
-export async function getMqttSharedGroup({ mqtt }: Edge, { filter }: wire.GetMqttSharedGroupRequest) {
+export async function getMqttSharedGroup({ mqtt }: MqttRouting, { filter }: wire.GetMqttSharedGroupRequest) {
   const { clients, ...group } = await mqtt.operator.group(text(filter, "filter"));
   return { group, clients };
 }
 
-export async function listMqttRetained({ mqtt, view }: Edge, request: wire.ListMqttRetainedRequest, context: CallContext) {
+export async function listMqttRetained({ mqtt, view }: MqttRouting, request: wire.ListMqttRetainedRequest, context: CallContext) {
   const size = integerOr(request.pageSize, "page_size", 1, limits.pageSize, PAGE_SIZE);
   const payloadBytesMax = integer(request.payloadBytesMax, "payload_bytes_max", 0, limits.largeBatchBytes) || undefined;
   let after: string | undefined = readToken(request.pageToken, /^\d+:\d+:/)?.input ?? "";
@@ -76,14 +76,14 @@ export async function listMqttRetained({ mqtt, view }: Edge, request: wire.ListM
   return { messages: found.map((message) => messageFor(mqtt, context, message, payloadBytesMax)), nextPageToken: tokenOf(after ?? "") };
 }
 
-export async function deleteMqttRetained({ mqtt, view }: Edge, { filter }: wire.DeleteMqttRetainedRequest, { signal }: CallContext) {
+export async function deleteMqttRetained({ mqtt, view }: MqttRouting, { filter }: wire.DeleteMqttRetainedRequest, { signal }: CallContext) {
   checkReady(view);
   checkMqttEnabled(view.featureLevel);
   return { deleted: await mqtt.retained.delete(filter, signal) };
 }
 
 /** Leaves out the content unless the caller could also get it by subscribing. */
-function messageFor(mqtt: Edge["mqtt"], { permissions }: CallContext, message: StoredMessage, payloadBytesMax?: number): MqttMessage {
+function messageFor(mqtt: MqttRouting["mqtt"], { permissions }: CallContext, message: StoredMessage, payloadBytesMax?: number): MqttMessage {
   const { name, qos, retain, clientId, timestampMs, payload, properties } = message;
   const { expirySeconds, contentType, responseName, correlationData, user = [] } = properties;
   const facts = { name, qos, retain, clientId, timestampMs, expirySeconds, payloadBytes: payload.length, userProperties: [] };

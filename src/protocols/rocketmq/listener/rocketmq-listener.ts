@@ -10,6 +10,7 @@ import { GrpcListener, type GrpcListenerParts } from "../../../server/listener/g
 import type { ServerStream } from "../../../server/listener/grpc/server-stream.js";
 import type { Listener } from "../../../server/listener/listener.js";
 import { rocketmqMetrics } from "../model/rocketmq-metrics.js";
+import type { RocketmqRouting } from "../service/rocketmq-routing.js";
 import { clientIdIn, languageIn, sentAtIn, withNamespace } from "./call-headers.js";
 import { createConsumers } from "./consume/consumers.js";
 import { LOGIN_MESSAGES, secretOf } from "./credentials.js";
@@ -42,7 +43,11 @@ interface Method {
   count(answer: Answer | undefined): void;
 }
 
-export function rocketmqListener(parts: GrpcListenerParts, settings: RocketmqSettings, handlers = allHandlers): Listener {
+export function rocketmqListener(
+  parts: GrpcListenerParts & { readonly routing: RocketmqRouting },
+  settings: RocketmqSettings,
+  handlers = allHandlers,
+): Listener {
   const { routing, logger, metrics } = parts;
   const methods = new Map<string, Method>();
   const refusalOf = (error: QuireError): Answer => ({ status: statusOf(error) });

@@ -15,10 +15,15 @@ import { halfLimits, partitionOfTransaction } from "../state/half-messages-port.
 import { LocalHalfMessages } from "../state/local-half-messages.js";
 import { countsByTopic, reportedCounts } from "./half-message-counts.js";
 import * as half from "./half-messages.js";
+import type { RocketmqRouting } from "./rocketmq-routing.js";
 
 const PAGE_SIZE_DEFAULT = 100;
 
-export async function countHalfMessages(edge: Edge, _request: Empty, context: CallContext): Promise<Init<messages.CountHalfMessagesResponse>> {
+export async function countHalfMessages(
+  edge: Edge & RocketmqRouting,
+  _request: Empty,
+  context: CallContext,
+): Promise<Init<messages.CountHalfMessagesResponse>> {
   checkReady(edge.view);
   const { brokers } = (await edge.statistics.cluster()).snapshot;
   return {
@@ -28,7 +33,7 @@ export async function countHalfMessages(edge: Edge, _request: Empty, context: Ca
 }
 
 export async function listHalfMessages(
-  edge: Edge,
+  edge: Edge & RocketmqRouting,
   request: messages.ListHalfMessagesRequest,
   context: CallContext,
 ): Promise<Init<messages.ListHalfMessagesResponse>> {
@@ -44,7 +49,7 @@ export async function listHalfMessages(
   };
 }
 
-export async function decideHalfMessage(edge: Edge, request: messages.DecideHalfMessageRequest, context: CallContext): Promise<Empty> {
+export async function decideHalfMessage(edge: Edge & RocketmqRouting, request: messages.DecideHalfMessageRequest, context: CallContext): Promise<Empty> {
   const { transactionId } = request;
   const topic = topicName(request.topic, "topic");
   const outcome = oneOf(["committed", "discarded"], request.outcome, "outcome");
@@ -55,14 +60,17 @@ export async function decideHalfMessage(edge: Edge, request: messages.DecideHalf
   return {};
 }
 
-export async function exportHalfMessages(edge: Edge, request: backup.ExportHalfMessagesRequest): Promise<Init<backup.ExportHalfMessagesResponse>> {
+export async function exportHalfMessages(
+  edge: Edge & RocketmqRouting,
+  request: backup.ExportHalfMessagesRequest,
+): Promise<Init<backup.ExportHalfMessagesResponse>> {
   const at = parsePartition(required(request.partition, "partition"), "partition");
   const [capture, position] = [offsetField(request.capture, "capture"), offsetField(request.position, "position")];
   checkJobFeaturesEnabled(edge.view, "half messages");
   return await edge.dataPlane.parts.get(LocalHalfMessages).exportPage(at, capture, position);
 }
 
-export async function restoreHalfMessages(edge: Edge, request: backup.RestoreHalfMessagesRequest): Promise<Empty> {
+export async function restoreHalfMessages(edge: Edge & RocketmqRouting, request: backup.RestoreHalfMessagesRequest): Promise<Empty> {
   const at = parsePartition(required(request.partition, "partition"), "partition");
   const write = { page: request.page, number: offsetField(request.number, "number"), untilMs: integer(request.untilMs, "until_ms", 0, limits.timestampMsMax) };
   checkJobFeaturesEnabled(edge.view, "half messages");

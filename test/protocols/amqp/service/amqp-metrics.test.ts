@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { addAmqpMetrics } from "../../../../src/protocols/amqp/service/amqp-metrics.js";
-import type { Routing } from "../../../../src/server/routing/routing.js";
+import type { AmqpRouting } from "../../../../src/protocols/amqp/service/amqp-routing.js";
 import type { MeasuredQueue } from "../../../../src/server/statistics/queue-meter.js";
 import { MemoryMetrics } from "../../../support/memory-metrics.js";
 
@@ -10,7 +10,7 @@ const measured = (name: string | undefined, waiting: number, partitions = 1) =>
 
 test("the fullest AMQP queues come first, so that they survive the limit on series, and only their leader reports them", () => {
   const metrics = new MemoryMetrics();
-  addAmqpMetrics(metrics, {} as Routing, () => [measured("short", 2), measured(undefined, 99), measured("long", 50), measured("elsewhere", 0, 0)]);
+  addAmqpMetrics(metrics, {} as AmqpRouting, () => [measured("short", 2), measured(undefined, 99), measured("long", 50), measured("elsewhere", 0, 0)]);
   const series = metrics.read("quire_amqp_queue_messages").map(({ value, labels }) => `${Object.values(labels).join(" ")} ${value}`);
   assert.deepEqual([series.length, ...series.slice(0, 3)], [6, "/ long ready 50", "/ short ready 2", "/ short unacknowledged 1"]);
 });

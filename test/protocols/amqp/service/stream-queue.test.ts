@@ -4,6 +4,7 @@ import type { QuireError } from "../../../../src/base/errors.js";
 import { type FieldValue, fieldOf, integerOf, longField, textField } from "../../../../src/protocols/amqp/model/field-table.js";
 import type { StoredQueueInfo } from "../../../../src/protocols/amqp/model/topology.js";
 import type { Delivery } from "../../../../src/protocols/amqp/service/amqp-queue.js";
+import type { AmqpRouting } from "../../../../src/protocols/amqp/service/amqp-routing.js";
 import { StreamQueue } from "../../../../src/protocols/amqp/service/stream-queue.js";
 import { startBrokers, until } from "../../../server/routing/streams/follow-fixture.js";
 import { settle } from "../../../support/fake-clock.js";
@@ -13,7 +14,7 @@ const READ_ORDERS = { operation: "read", resource: "topic", name: "orders" } as 
 function startStream(context: TestContext, { ownsTopic = true } = {}) {
   const brokers = startBrokers(context);
   const stored = { info: { vhost: "/", name: "events", topic: "orders", ownsTopic } as StoredQueueInfo | undefined };
-  const stream = new StreamQueue(brokers.routing, () => stored.info);
+  const stream = new StreamQueue(brokers.routing as AmqpRouting, () => stored.info);
   const consume = async (start: FieldValue | undefined, room = 100) => {
     const consumer = {
       ...{ description: "", exclusive: false, room, seen: [] as string[], ended: [] as string[] },

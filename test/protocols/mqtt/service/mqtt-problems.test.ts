@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { MqttReport } from "../../../../src/protocols/mqtt/model/losses.js";
 import { DroppedMessages } from "../../../../src/protocols/mqtt/service/dropped-messages.js";
 import { mqttProblems } from "../../../../src/protocols/mqtt/service/mqtt-problems.js";
-import type { Routing } from "../../../../src/server/routing/routing.js";
+import type { MqttRouting } from "../../../../src/protocols/mqtt/service/mqtt-routing.js";
 import { ObservedCluster } from "../../../server/statistics/problems/observed-cluster.js";
 
 const problemsOf = (cluster: ObservedCluster): string[] => cluster.after(1).map(({ summary }) => summary);
@@ -19,7 +19,7 @@ test("a stuck outbox and a nearly full coordinator are problems from their thres
 test("losses that nobody has asked for are one problem for each reason, until 15 minutes after the last", () => {
   let nowMs = 0;
   const cluster = new ObservedCluster<{ mqtt: MqttReport }>([mqttProblems]);
-  const dropped = new DroppedMessages({ clock: { monotonicMs: () => nowMs }, mqttBroker: { logger: { info() {}, warn() {} } } } as unknown as Routing);
+  const dropped = new DroppedMessages({ clock: { monotonicMs: () => nowMs }, mqttBroker: { logger: { info() {}, warn() {} } } } as unknown as MqttRouting);
   const after = (minutes: number): string[] => {
     nowMs += minutes * 60_000;
     for (const nodeId of [1, 2]) cluster.report(nodeId, { mqtt: { losses: dropped.recent(), fullness: 0, outboxWaitMs: 0 } });

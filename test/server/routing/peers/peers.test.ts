@@ -93,7 +93,7 @@ test("a read whose answer is lost is repeated at the next controller", () =>
 
 test("a broker refuses a request and a stream of an unknown kind, and keeps running", () =>
   Scenario.run(async (scenario) => {
-    const [one, two] = scenario.brokers.map(({ routing }) => routing ?? assert.fail()) as [Routing, Routing];
+    const [one, two] = scenario.brokers.map(({ routing }): Routing => routing ?? assert.fail()) as [Routing, Routing];
     for (const rpc of ["operations", "queues", "transactions"] as const) {
       const ask = one.peers.defineForBrokers({ kind: "greet", rpc, featureLevel: 1, writes: false, needs: () => [], answer() {} });
       await assert.rejects(ask(two.view.self, {}, call), { reason: "UNSUPPORTED", message: "broker 2 does not know the request greet; upgrade it" });
@@ -106,7 +106,7 @@ test("a broker refuses a request and a stream of an unknown kind, and keeps runn
 
 test("a new kind of stream carries values in both directions, in order", () =>
   Scenario.run(async (scenario) => {
-    const [one, two] = scenario.brokers.map(({ routing }) => routing ?? assert.fail()) as [Routing, Routing];
+    const [one, two] = scenario.brokers.map(({ routing }): Routing => routing ?? assert.fail()) as [Routing, Routing];
     two.peers.stream("echo", (_partition, greeting, line) => ({ receive: (value) => line.send(`${greeting} ${value}`), ended() {} }));
     const received: unknown[] = [];
     const line = one.peers.stream("echo", () => assert.fail()).toBroker(two.view.self, "hello", { receive: (value) => received.push(value), ended() {} });

@@ -48,7 +48,7 @@ export class RouteRights implements RouteGuard {
   }
 
   holdsBack(link: Link): boolean {
-    const { view, time, suspendedRouteMs = 0 } = this.#parts;
+    const { view, time, suspendedRouteMs } = this.#parts;
     // A user who is only denied the origin of a dead letter may bind again and again, and must not delay it each time.
     if (this.#verdictOn(link).suspension === undefined) return false;
     if (!this.#isWatching) view.access.watch(() => this.#forgetResumed());

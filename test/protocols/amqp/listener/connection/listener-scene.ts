@@ -6,13 +6,13 @@ import { AmqpListener } from "../../../../../src/protocols/amqp/listener/amqp-li
 import type { ChannelParts, ChannelPort, Handled } from "../../../../../src/protocols/amqp/listener/channel/channel-port.js";
 import type { Method } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
 import type { AmqpMessage } from "../../../../../src/protocols/amqp/model/message.js";
+import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.js";
 import type { AmqpChange, AmqpMetadataChange } from "../../../../../src/protocols/amqp/state/amqp-info.js";
 import type { ClientGuards } from "../../../../../src/server/listener/client-guards.js";
 import { ClientSession } from "../../../../../src/server/listener/client-session.js";
 import type { ListenerLimits } from "../../../../../src/server/listener/listener-limits.js";
 import type { ListenSockets } from "../../../../../src/server/listener/socket-port.js";
 import { SocketServer } from "../../../../../src/server/listener/socket-server.js";
-import type { Routing } from "../../../../../src/server/routing/routing.js";
 import type { ConnectionSecurity } from "../../../../../src/wire/tls/connection-security.js";
 import { guardsFixture } from "../../../../server/listener/guards-fixture.js";
 import { TestNetwork } from "../../../../simulation/network/test-network.js";
@@ -77,7 +77,7 @@ export class ListenerScene {
       return { end: async () => void this.events.push("exclusive queues end") };
     };
     const amqp = { topology: { hasVhost, catchUp: () => undefined }, temporary: { openConnection } };
-    const routing = { view, clock, random: { uuid: () => "id" }, amqp } as unknown as Routing;
+    const routing = { view, clock, random: { uuid: () => "id" }, amqp } as unknown as AmqpRouting;
     this.fixture = fixture;
     this.guards = guards;
     this.sockets = new SocketServer({

@@ -6,10 +6,10 @@ import { MetadataMachine } from "../../../../../src/core/cluster/metadata/metada
 import { MetadataState } from "../../../../../src/core/cluster/metadata/metadata-state.js";
 import type { CommandOf } from "../../../../../src/core/cluster/metadata/section-key.js";
 import { pack } from "../../../../../src/protocols/amqp/model/packed.js";
+import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.js";
 import type { TemporaryQueues } from "../../../../../src/protocols/amqp/service/temporary/temporary-port.js";
 import { KnownTopology } from "../../../../../src/protocols/amqp/service/topology/known-topology.js";
 import { AmqpObjects } from "../../../../../src/protocols/amqp/state/amqp-objects.js";
-import type { Routing } from "../../../../../src/server/routing/routing.js";
 import { founding, node, spec } from "../../../../core/cluster/examples.js";
 import { at, messageTo, policySpec, queueSpec, toQueue } from "../../../../support/amqp/specs.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
@@ -20,7 +20,7 @@ test("a snapshot of the metadata replaces the bindings, the queues and the polic
   const lagging = new MetadataMachine(record, [AmqpObjects]);
   const view = new LocalView({ self: node(1), incarnation: "disk-1", machine: lagging, clock: new FakeClock() });
   const temporary = { watchBindings() {}, find() {} } as unknown as TemporaryQueues;
-  const topology = new KnownTopology({ view } as unknown as Routing, temporary);
+  const topology = new KnownTopology({ view } as unknown as AmqpRouting, temporary);
   const declare = (name: string, exchange: string): void => {
     const topic = { topicId: "0123456789", createdMs: 0, spec: spec(""), placements: [[1, 2, 3].map(node)], mayNameTopic: true };
     state.apply({ kind: "declare-amqp-queue", queue: pack(queueSpec(name)), topic });

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { type CallContext, ownCall } from "../../../../../src/base/call-context.js";
 import { QuireError } from "../../../../../src/base/errors.js";
 import { AMQP_LEVEL } from "../../../../../src/base/feature-level.js";
+import type { AmqpRouting } from "../../../../../src/protocols/amqp/service/amqp-routing.js";
 import { MetadataLease } from "../../../../../src/protocols/amqp/service/topology/metadata-lease.js";
-import type { Routing } from "../../../../../src/server/routing/routing.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
 
 test("a broker that stays 1.5 s behind a stream of changes answers a declaration once it has the changes that came before", async () => {
@@ -17,7 +17,7 @@ test("a broker that stays 1.5 s behind a stream of changes answers a declaration
   const amqp = { version: 0 };
   const view = { ready: true, self: 2, controller: 1, featureLevel: AMQP_LEVEL, section: () => amqp, watch };
   const calls = { version: async () => amqp.version + 15 };
-  const lease = new MetadataLease({ clock, view, amqp: { calls } } as unknown as Routing);
+  const lease = new MetadataLease({ clock, view, amqp: { calls } } as unknown as AmqpRouting);
   let versionSeen: number | undefined;
   void lease.catchUp(ownCall(() => 30_000))?.then(() => {
     versionSeen = amqp.version;
@@ -39,7 +39,7 @@ test("a controller that takes 1.5 s for every answer delays a declaration, and d
       if (remainingMs() < 1_500) clock.after(remainingMs(), () => reject(new QuireError("DEADLINE", "no answer")));
       else clock.after(1_500, () => resolve(3));
     });
-  const lease = new MetadataLease({ clock, view, amqp: { calls: { version } } } as unknown as Routing);
+  const lease = new MetadataLease({ clock, view, amqp: { calls: { version } } } as unknown as AmqpRouting);
   const caughtUp = lease.catchUp(ownCall(() => 30_000));
   const passTime = async (): Promise<void> => {
     for (let step = 0; step < 120; step++) {

@@ -6,11 +6,11 @@ import type { Replica } from "../../../../../src/core/replica/replica-ports.js";
 import type { StoredMessage } from "../../../../../src/protocols/mqtt/model/message.js";
 import { newSources } from "../../../../../src/protocols/mqtt/service/mappings/new-sources.js";
 import type { Source } from "../../../../../src/protocols/mqtt/service/mappings-port.js";
+import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.js";
 import type { Retained } from "../../../../../src/protocols/mqtt/service/retained/retained.js";
 import { mqttOf } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.js";
 import { RetainedState } from "../../../../../src/protocols/mqtt/state/retained/retained-state.js";
 import { listOffsets } from "../../../../../src/server/routing/list-offsets.js";
-import type { Routing } from "../../../../../src/server/routing/routing.js";
 import type { SimBroker } from "../../../../simulation/run/sim-broker.js";
 import { Scenario } from "../../../../simulation/scenarios/scenario.js";
 
@@ -38,7 +38,7 @@ export class RetainedCluster {
     return Scenario.run(begin);
   }
 
-  get routing(): Routing {
+  get routing(): MqttRouting {
     return this.scenario.brokers.find(({ routing }) => routing?.view.ready)?.routing ?? assert.fail("a broker is ready");
   }
 
