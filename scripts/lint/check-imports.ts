@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join, posix, sep } from "node:path";
 import { parseSync, Visitor } from "oxc-parser";
 import { type ImportRow, readImportTable } from "./import-table.js";
@@ -18,7 +18,7 @@ export function checkImports(sourceFolder: string): string[] {
     .sort();
   const unknownPaths = rows.flatMap(({ folder, allowed, allowedTypes }) =>
     [folder, ...allowed, ...allowedTypes]
-      .filter((path) => !existsSync(join(sourceFolder, path)))
+      .filter((path) => !files.some((file) => isWithin(file, path)))
       .map((path) => `src/README.md: the row "${folder}" names ${path}, which does not exist`),
   );
   return [...unknownPaths, ...files.flatMap((file) => checkFile(file, read(file), rows))];
@@ -26,21 +26,27 @@ export function checkImports(sourceFolder: string): string[] {
 
 function checkFile(file: string, code: string, rows: readonly ImportRow[]): string[] {
   // The row of an inner folder replaces that of the outer one.
-  const [row] = rows.filter(({ folder }) => isWithin(file, folder)).sort((a, b) => b.folder.length - a.folder.length);
+  const [row] = rows.filter(({ folder }) => isWithin(file, folder)).sort((a, b) => depthOf(b.folder) - depthOf(a.folder));
   if (row === undefined) return [`src/${file}: its folder has no row in src/README.md`];
   return importsOf(file, code)
     .filter((imported) => !isAllowed(row, file, imported))
     .map(({ specifier }) => `src/${file} imports "${specifier}", but the row "${row.folder}" in src/README.md allows: ${row.text}`);
 }
 
-function isAllowed({ folder, isPerFolder, allowed, allowedTypes, forbiddenPackages }: ImportRow, file: string, { specifier, isType }: Import): boolean {
+function isAllowed({ folder, allowed, allowedTypes, forbiddenPackages }: ImportRow, file: string, { specifier, isType }: Import): boolean {
   if (!specifier.startsWith(".")) return forbiddenPackages !== "all" && !forbiddenPackages.some((name) => isWithin(specifier, name));
   const target = posix.join(posix.dirname(file), specifier).replace(/\.js$/, ".ts");
-  const own = isPerFolder ? file.split("/", folder.split("/").length + 1).join("/") : folder;
-  return [own, ...allowed, ...(isType ? allowedTypes : [])].some((path) => isWithin(target, path));
+  const own = file.split("/")[folder.split("/").indexOf("*")] ?? "*";
+  const paths = [folder, ...allowed, ...(isType ? allowedTypes : [])];
+  return paths.some((path) => isWithin(target, path.replace("*", own)));
 }
 
-const isWithin = (path: string, outer: string): boolean => path === outer || path.startsWith(`${outer}/`);
+function isWithin(path: string, outer: string): boolean {
+  const parts = path.split("/");
+  return outer.split("/").every((part, at) => part === parts[at] || (part === "*" && at < parts.length - 1));
+}
+
+const depthOf = (path: string): number => path.split("/").length;
 
 /** Includes imports of types, exports from other modules, `import()` and `require()`. */
 function importsOf(file: string, code: string): Import[] {

@@ -1,10 +1,9 @@
 /** Reads the table of allowed imports in src/README.md. All paths are relative to src. */
 
 export interface ImportRow {
+  /** A folder or a file. With `*` in place of a folder, each such folder is on its own. */
   readonly folder: string;
-  /** Whether each folder inside `folder` is on its own, and may not import the others. */
-  readonly isPerFolder: boolean;
-  /** Folders and files. The row's own folder is always allowed. */
+  /** Folders and files. A `*` stands for the folder that the row's own `*` has matched, or for any if it has none. The row's own folder is always allowed. */
   readonly allowed: readonly string[];
   /** Folders and files that only `import type` may name. */
   readonly allowedTypes: readonly string[];
@@ -15,7 +14,7 @@ export interface ImportRow {
 }
 
 const HEADER = "| Folder | Content | May import |";
-const FOLDER_CELL = /^\[[^\]]+\]\(([\w/-]+)\/\)$/;
+const FOLDER_CELL = /^\[([\w/*.-]+)\]\([^)]+\)$/;
 const TYPES_OF = "types of ";
 const IMPORTS_CELL = /^(?<paths>[^;]+)(?:; (?:(?<none>no packages)|not (?<packages>[^;]+)))?$/;
 
@@ -31,8 +30,8 @@ export function readImportTable(page: string): ImportRow[] {
 
 function readRow(line: string): ImportRow {
   const cells = line.split("|").map((cell) => cell.trim());
-  const text = cells.at(-2) ?? "";
-  const folder = FOLDER_CELL.exec(cells[1] ?? "")?.[1];
+  const text = cells.at(-2)?.replaceAll("\\*", "*") ?? "";
+  const folder = FOLDER_CELL.exec(cells[1]?.replaceAll("\\*", "*") ?? "")?.[1];
   const { paths, none, packages } = IMPORTS_CELL.exec(text)?.groups ?? {};
   if (folder === undefined || paths === undefined) {
     throw new Error(`a row needs a link to its folder, and imports such as "base, tls", "base; no packages" or "base; not protobufjs": ${line}`);
@@ -40,8 +39,7 @@ function readRow(line: string): ImportRow {
   const listed = paths === "nothing" ? [] : listOf(paths);
   const allowed = listed.filter((path) => !path.startsWith(TYPES_OF));
   const allowedTypes = listed.filter((path) => path.startsWith(TYPES_OF)).map((path) => path.slice(TYPES_OF.length));
-  const isPerFolder = cells[1]?.includes("/*]") === true;
-  return { folder, isPerFolder, allowed, allowedTypes, forbiddenPackages: none === undefined ? listOf(packages) : "all", text };
+  return { folder, allowed, allowedTypes, forbiddenPackages: none === undefined ? listOf(packages) : "all", text };
 }
 
 const listOf = (text: string | undefined): string[] => text?.replaceAll("`", "").split(", ") ?? [];

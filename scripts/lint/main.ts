@@ -1,6 +1,7 @@
 /** The step "imports" of `npm run check`. */
 import { checkImports } from "./check-imports.js";
+import { checkLists } from "./check-lists.js";
 
-const problems = checkImports("src");
+const problems = [...checkImports("src"), ...checkLists("src/installed")];
 for (const problem of problems) console.error(problem);
 process.exitCode = problems.length === 0 ? 0 : 1;

@@ -66,6 +66,19 @@ test("a row for each inner folder keeps them apart, and can allow only the types
   );
 });
 
+test("the star of an allowed path is that of the row, and any folder for a row without one", () => {
+  const problems = problemsWith({
+    "README.md": `${TABLE}| [kinds/\\*/top](kinds/) | above | kinds/\\*/low |\n| [kinds/\\*/low](kinds/) | below | nothing |\n| [list](list/) | all | kinds/\\*/top |\n`,
+    "kinds/a/top/a.ts": `import "../low/a.js"; import "../../b/low/a.js"; import "../../b/top/a.js";`,
+    "kinds/a/low/a.ts": `import "../top/a.js";`,
+    "list/a.ts": `import "../kinds/a/top/a.js"; import "../kinds/b/top/a.js"; import "../kinds/a/low/a.js";`,
+  });
+  assert.deepEqual(
+    problems.map((problem) => /imports "([^"]+)"/.exec(problem)?.[1]),
+    ["../top/a.js", "../../b/low/a.js", "../../b/top/a.js", "../kinds/a/low/a.js"],
+  );
+});
+
 test("a row can forbid all packages, also the modules of Node", () => {
   assertImports("core/b.ts", { allowed: ["./types.js"], refused: ["node:fs", "level"] });
 });
