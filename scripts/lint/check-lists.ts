@@ -18,7 +18,8 @@ export function checkLists(folder: string): string[] {
     const code = readFileSync(join(folder, file), "utf8");
     return REMOVABLE_PROTOCOLS.flatMap((protocol) =>
       problemsWithout(protocol, file, code).map(
-        (problem) => `src/installed/${file} ${problem} without the lines that contain "${protocol}"; give each import and each entry one line with its protocol's name`,
+        (problem) =>
+          `src/installed/${file} ${problem} without the lines that contain "${protocol}"; give each import and each entry one line with its protocol's name`,
       ),
     );
   });

@@ -2,7 +2,7 @@
 import { brokerStateNumber } from "../base/cluster/broker-state.js";
 import type { ReplicaSetId } from "../base/ids.js";
 import type { ClusterView, PartitionInfo } from "../core/cluster/view.js";
-import type { PartitionReport } from "../server/statistics/broker-report.js";
+import type { PartitionReport } from "../core/links/broker-report.js";
 import type { GroupProgress, StalledAt } from "../server/statistics/group-progress.js";
 import { type Problem, severities } from "../server/statistics/problems/problem.js";
 import type { QueueProgress } from "../server/statistics/queue-progress.js";

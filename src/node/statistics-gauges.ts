@@ -1,7 +1,7 @@
 import type { Clock, Metrics } from "../base/ports.js";
 import { PartitionTraffic, type TrafficCounters } from "../core/broker/partition/partition-traffic.js";
 import type { ClusterView } from "../core/cluster/view.js";
-import type { BrokerReport } from "../server/statistics/broker-report.js";
+import type { BrokerReport } from "../core/links/broker-report.js";
 import { addLagGauges } from "../server/statistics/lag-gauges.js";
 import { severities } from "../server/statistics/problems/problem.js";
 import type { BrokerStatistics } from "./create-statistics.js";

@@ -1,6 +1,6 @@
 import type { Metrics } from "../base/ports.js";
 import type { TierSizes } from "../base/topics/tier-sums.js";
-import type { BrokerReport } from "../server/statistics/broker-report.js";
+import type { BrokerReport } from "../core/links/broker-report.js";
 
 /** A broker without a store and without tiered partitions has no series. */
 export function addUploadGauges(metrics: Metrics, report: () => BrokerReport | undefined): void {

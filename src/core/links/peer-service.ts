@@ -1,12 +1,11 @@
 /** `PeerService` (peer.proto) with its codecs. */
 import type { EncodedListeners } from "../../base/cluster/listener-addresses.js";
 import type { ReplicaSetId } from "../../base/ids.js";
-import type { BrokerReport, PartitionReport, PartitionsQuery } from "../../server/statistics/broker-report.js";
-import type { HistoryQuery, SubjectValues } from "../../server/statistics/history/history.js";
 import { type BidiMethod, service, type UnaryMethod } from "../../wire/method.js";
 import { type Serialized, serializerInParts } from "../../wire/protobuf/message-parts.js";
 import type { CompletenessReport } from "../cluster/completeness.js";
 import type { MoveReport } from "../cluster/moves/move-report.js";
+import type { BrokerReport, HistoryQuery, PartitionReport, PartitionsQuery, SubjectValues } from "./broker-report.js";
 import { completenessReportCodec, completenessRequestCodec } from "./completeness-codec.js";
 
 export interface BrokerMessage extends EncodedListeners {

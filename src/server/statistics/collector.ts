@@ -5,7 +5,7 @@ import { runSliced } from "../../core/broker/groups/sliced.js";
 import type { GroupsView } from "../../core/cluster/group-info.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { ClusterView } from "../../core/cluster/view.js";
-import type { BrokerReport } from "./broker-report.js";
+import type { BrokerReport } from "../../core/links/broker-report.js";
 import { Placements } from "./placements.js";
 import { combine, type Snapshot } from "./snapshot.js";
 

@@ -1,7 +1,7 @@
 /** What statistics need to know about a consumer group, whether it is one of Quire's or one of Kafka's. */
 import type { ReplicaSetId } from "../../base/ids.js";
 import type { GroupInfo } from "../../core/cluster/group-info.js";
-import type { KafkaGroupReport } from "./broker-report.js";
+import type { KafkaGroupReport } from "../../core/links/broker-report.js";
 import type { Placement } from "./placements.js";
 
 /** A `GroupInfo` has these too. Of a Kafka group, only the owners of stalled partitions are known. */

@@ -8,8 +8,8 @@ import type { ModuleLeaderships } from "../../core/broker/partition/module-leade
 import { abortedOffsets, compactedOffset, countAbsent, earliestOffset, readableOffset } from "../../core/broker/readable-range.js";
 import type { GroupsView } from "../../core/cluster/group-info.js";
 import type { ClusterView } from "../../core/cluster/view.js";
+import type { GroupReport } from "../../core/links/broker-report.js";
 import type { Replica } from "../../core/replica/replica-ports.js";
-import type { GroupReport } from "./broker-report.js";
 import { limitGroupReports } from "./limit-group-reports.js";
 import { NextRecords } from "./next-records.js";
 

@@ -1,4 +1,4 @@
-import { type GroupReport, OTHER_TOPICS } from "./broker-report.js";
+import { type GroupReport, OTHER_TOPICS } from "../../core/links/broker-report.js";
 import type { GroupState, Snapshot } from "./snapshot.js";
 
 export interface StalledAt {

@@ -1,7 +1,7 @@
 import type { NodeId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import type { ClusterView } from "../../core/cluster/view.js";
-import type { PartitionReport, PartitionsQuery } from "./broker-report.js";
+import type { PartitionReport, PartitionsQuery } from "../../core/links/broker-report.js";
 
 export interface PartitionReportsOptions {
   readonly view: ClusterView;

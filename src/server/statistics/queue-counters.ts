@@ -1,5 +1,5 @@
 import { noTotals, type Totals } from "../../core/broker/queues/state/group-state.js";
-import type { QueueGroupReport } from "./broker-report.js";
+import type { QueueGroupReport } from "../../core/links/broker-report.js";
 
 /** The time between two samples. A rate covers one to two of these intervals, like the traffic of topics. */
 const SAMPLE_MS = 5_000;

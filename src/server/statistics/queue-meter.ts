@@ -3,7 +3,7 @@ import type { LocalQueue } from "../../core/broker/queues/local-queue.js";
 import type { QueueReport } from "../../core/broker/queues/queues-port.js";
 import type { Totals } from "../../core/broker/queues/state/group-state.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import type { QueueGroupReport } from "./broker-report.js";
+import type { QueueGroupReport } from "../../core/links/broker-report.js";
 import { type Leadership, QueueCounters } from "./queue-counters.js";
 
 /** A report waits this long for the numbers of jobs, because counting may read from the disk. Then it uses the last ones. */

@@ -1,5 +1,5 @@
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
-import type { QueueGroupReport } from "./broker-report.js";
+import type { QueueGroupReport } from "../../core/links/broker-report.js";
 
 /** A queue group in all partitions whose leaders have reported. */
 export interface QueueProgress extends Omit<QueueGroupReport, "id" | "partitions" | "donePerSecond" | "failedPerSecond"> {

@@ -1,5 +1,5 @@
 import type { Clock, EventLoopWatch, ProcessUsage } from "../../base/ports.js";
-import type { ResourceReport } from "./broker-report.js";
+import type { ResourceReport } from "../../core/links/broker-report.js";
 import { DiskTrend } from "./disk-trend.js";
 import type { RecentDurations } from "./recent-durations.js";
 

@@ -5,12 +5,12 @@ import type { Sliced } from "../../core/broker/groups/sliced.js";
 import type { GroupInfo } from "../../core/cluster/group-info.js";
 import type { QueueGroupInfo } from "../../core/cluster/queue-info.js";
 import type { BrokerInfo } from "../../core/cluster/view.js";
-import type { BrokerReport, GroupReport, QueueGroupReport, TopicReport } from "./broker-report.js";
+import type { BrokerReport, GroupReport, QueueGroupReport, TopicReport, Traffic } from "../../core/links/broker-report.js";
 import { type GroupFacts, groupKeyOf, kafkaGroupFacts } from "./group-facts.js";
 import { progressOf } from "./group-progress.js";
 import type { Placement } from "./placements.js";
 import { type QueueProgress, queueProgressOf } from "./queue-progress.js";
-import { type Traffic, TrafficSum } from "./traffic.js";
+import { TrafficSum } from "./traffic.js";
 
 /** A broker and its report. */
 export interface BrokerState {

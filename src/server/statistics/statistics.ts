@@ -1,5 +1,5 @@
 import type { Clock } from "../../base/ports.js";
-import type { PartitionReport, PartitionsQuery } from "./broker-report.js";
+import type { PartitionReport, PartitionsQuery } from "../../core/links/broker-report.js";
 import { Collector, type CollectorOptions } from "./collector.js";
 import { History } from "./history/history.js";
 import { PartitionReports, type PartitionReportsOptions } from "./partition-reports.js";

@@ -2,20 +2,9 @@ import { sumOf } from "../../base/algorithms/sum-of.js";
 import type { StoreCounts, TierSizes } from "../../base/topics/tier-sums.js";
 import { storedParts } from "../../core/broker/tiers/state/needs.js";
 import type { TierReport } from "../../core/broker/tiers/tiers-port.js";
-import type { TopicInfo, TopicPartition } from "../../core/cluster/view.js";
+import type { TopicInfo } from "../../core/cluster/view.js";
+import type { DamagedObject, StoreReport } from "../../core/links/broker-report.js";
 import type { Replica } from "../../core/replica/replica-ports.js";
-
-type DamagedObject = TopicPartition & TierReport["damaged"][number];
-
-/** A broker's work on the object store. */
-export interface StoreReport {
-  readonly counts: StoreCounts;
-  readonly uploadAfterMs: number;
-  /** The error of the partition whose work has failed for the longest time, and that time. Empty and 0 if none fails. */
-  readonly failure: string;
-  readonly failingMs: number;
-  readonly damaged: readonly DamagedObject[];
-}
 
 export interface MeasuredStore {
   readonly reportOf: (replica: Replica) => TierReport | undefined;

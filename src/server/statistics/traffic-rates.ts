@@ -2,7 +2,8 @@ import type { ReplicaSetId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
 import type { PartitionTraffic, TrafficCounters } from "../../core/broker/partition/partition-traffic.js";
 import type { ClusterView } from "../../core/cluster/view.js";
-import { NO_TRAFFIC, type Traffic } from "./traffic.js";
+import type { Traffic } from "../../core/links/broker-report.js";
+import { NO_TRAFFIC } from "./traffic.js";
 
 /** The time between two samples. A rate covers one to two of these intervals, which is the last ten seconds. */
 const SAMPLE_MS = 5_000;

@@ -1,14 +1,4 @@
-/** The rates at which records are written and read. */
-export interface Traffic {
-  /** Records per second that producers have written. */
-  readonly recordsIn: number;
-  /** Bytes per second that producers have written, as stored. */
-  readonly bytesIn: number;
-  /** Records per second that were sent to consumers. */
-  readonly recordsOut: number;
-  /** Bytes per second that were sent to consumers, as stored. */
-  readonly bytesOut: number;
-}
+import type { Traffic } from "../../core/links/broker-report.js";
 
 export const NO_TRAFFIC: Traffic = { recordsIn: 0, bytesIn: 0, recordsOut: 0, bytesOut: 0 };
 

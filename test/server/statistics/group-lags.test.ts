@@ -4,7 +4,7 @@ import { type Offset, offset, replicaSetId } from "../../../src/base/ids.js";
 import type { TimedRecord } from "../../../src/core/broker/group-offsets/batch-times.js";
 import type { GroupOffset } from "../../../src/core/broker/group-offsets/group-offset-table.js";
 import type { GroupOffsetWriter } from "../../../src/core/broker/group-offsets/group-offset-writer.js";
-import type { GroupReport } from "../../../src/server/statistics/broker-report.js";
+import type { GroupReport } from "../../../src/core/links/broker-report.js";
 import { GroupLags } from "../../../src/server/statistics/group-lags.js";
 import { FakeClock, settle } from "../../support/fake-clock.js";
 import { FakeGroupsView } from "../../support/fake-groups-view.js";

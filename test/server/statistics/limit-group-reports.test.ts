@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { GroupReport } from "../../../src/server/statistics/broker-report.js";
+import type { GroupReport } from "../../../src/core/links/broker-report.js";
 import { progressOf } from "../../../src/server/statistics/group-progress.js";
 import { limitGroupReports } from "../../../src/server/statistics/limit-group-reports.js";
 import { FakeGroupsView } from "../../support/fake-groups-view.js";

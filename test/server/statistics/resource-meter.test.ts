@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { ResourceReport } from "../../../src/core/links/broker-report.js";
 import { peerService } from "../../../src/core/links/peer-service.js";
-import type { ResourceReport } from "../../../src/server/statistics/broker-report.js";
 import { RecentDurations } from "../../../src/server/statistics/recent-durations.js";
 import { ResourceMeter } from "../../../src/server/statistics/resource-meter.js";
 import { FakeClock } from "../../support/fake-clock.js";

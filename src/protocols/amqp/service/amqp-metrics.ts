@@ -1,7 +1,7 @@
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import type { Metrics } from "../../../base/ports.js";
-import type { QueueGroupReport } from "../../../server/statistics/broker-report.js";
+import type { QueueGroupReport } from "../../../core/links/broker-report.js";
 import type { MeasuredQueue } from "../../../server/statistics/queue-meter.js";
 import { amqpMetrics } from "../model/amqp-metrics.js";
 import { isBuiltIn } from "../model/descriptions.js";

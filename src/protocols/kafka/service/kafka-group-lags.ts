@@ -4,7 +4,7 @@ import type { Clock } from "../../../base/ports.js";
 import type { CommittedOffset } from "../../../core/broker/group-offsets/group-offsets-port.js";
 import { runSliced, type Sliced } from "../../../core/broker/groups/sliced.js";
 import type { ClusterView } from "../../../core/cluster/view.js";
-import type { GroupReport, KafkaGroupReport } from "../../../server/statistics/broker-report.js";
+import type { GroupReport, KafkaGroupReport } from "../../../core/links/broker-report.js";
 import { PARTITION_LAGS_MAX, type PartitionLag, STALLED_MS } from "../../../server/statistics/group-lags.js";
 import { type InspectedGroup, inspectGroup, type OffsetProgress, ownersOf, partitionKey } from "../state/groups/inspect-group.js";
 import type { LocalKafkaGroups } from "../state/groups/local-kafka-groups.js";

@@ -1,7 +1,7 @@
 import { groupBy } from "../../../base/algorithms/group-by.js";
 import { sumOf } from "../../../base/algorithms/sum-of.js";
 import { formatDuration, formatShare, plural } from "../../../base/text/format.js";
-import type { BrokerReport } from "../../../server/statistics/broker-report.js";
+import type { BrokerReport } from "../../../core/links/broker-report.js";
 import type { Findings } from "../../../server/statistics/problems/findings.js";
 import type { Problem } from "../../../server/statistics/problems/problem.js";
 import { explainDrop, type MqttReport } from "../model/losses.js";

@@ -1,6 +1,6 @@
 import { groupBy } from "../../../base/algorithms/group-by.js";
 import { sumOf } from "../../../base/algorithms/sum-of.js";
-import type { BrokerReport } from "../../../server/statistics/broker-report.js";
+import type { BrokerReport } from "../../../core/links/broker-report.js";
 import type { HalfReport } from "../state/half-messages-port.js";
 
 /** The half messages of a topic, in some or all of its partitions. */

@@ -3,8 +3,9 @@ import type { Clock, Timer } from "../../../base/ports.js";
 import { delay } from "../../../base/waiting.js";
 import { runSliced } from "../../../core/broker/groups/sliced.js";
 import type { ClusterView } from "../../../core/cluster/view.js";
+import type { HistoryQuery, SubjectValues } from "../../../core/links/broker-report.js";
 import type { Snapshot } from "../snapshot.js";
-import type { History, HistoryQuery, SubjectValues } from "./history.js";
+import type { History } from "./history.js";
 import { COARSE, FINE, stepsUntil } from "./subject-history.js";
 
 export interface HistoryRecorderOptions {

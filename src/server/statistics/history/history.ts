@@ -1,26 +1,10 @@
 import type { Sliced } from "../../../core/broker/groups/sliced.js";
+import type { HistoryQuery, SubjectValues } from "../../../core/links/broker-report.js";
 import { type GroupProgress, progressOf } from "../group-progress.js";
 import type { Snapshot } from "../snapshot.js";
 import { HistoryTable } from "./history-table.js";
 import { COARSE, FINE, type Resolution, stepsUntil } from "./subject-history.js";
 import { type GroupName, groupSubject, type Subject, subjectKinds } from "./subjects.js";
-
-/** Selects steps of all subjects. Large selections are read in pages. */
-export interface HistoryQuery {
-  readonly stepMs: number;
-  /** The number of the first step, counted since 1970. */
-  readonly first: number;
-  readonly count: number;
-  /** The number of subjects in the previous pages. */
-  readonly skip: number;
-}
-
-/** The selected steps of a subject, in the order of `StepRing.read`. */
-export interface SubjectValues {
-  readonly kind: string;
-  readonly key: string;
-  readonly values: readonly number[];
-}
 
 /** How a subject has changed. */
 export interface Series {

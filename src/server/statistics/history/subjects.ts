@@ -4,11 +4,12 @@ import { limits } from "../../../base/limits.js";
 import type { GroupInfo } from "../../../core/cluster/group-info.js";
 import type { QueueGroupInfo } from "../../../core/cluster/queue-info.js";
 import type { TopicInfo } from "../../../core/cluster/view.js";
+import type { Traffic } from "../../../core/links/broker-report.js";
 import { KAFKA_BEGUN_AFTER } from "../group-facts.js";
 import type { GroupProgress } from "../group-progress.js";
 import type { QueueProgress } from "../queue-progress.js";
 import type { BrokerState, Snapshot, TopicState } from "../snapshot.js";
-import { bytesOfTraffic, type Traffic } from "../traffic.js";
+import { bytesOfTraffic } from "../traffic.js";
 
 /** Says which values of the subjects of one kind are recorded. `State` is the present state of a subject. */
 export interface SubjectKind<State> {

@@ -8,7 +8,7 @@ import type { BalanceInput, BalancePartition } from "../../../core/cluster/balan
 import { type DiskLimits, roomBytesOf } from "../../../core/cluster/balance/disk-limits.js";
 import { brokersPerMachine, machineOf } from "../../../core/cluster/failure-domains.js";
 import type { ClusterView } from "../../../core/cluster/view.js";
-import type { PartitionReport } from "../broker-report.js";
+import type { PartitionReport } from "../../../core/links/broker-report.js";
 import type { Snapshot, TopicState } from "../snapshot.js";
 import type { Statistics } from "../statistics.js";
 

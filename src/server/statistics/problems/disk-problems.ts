@@ -1,5 +1,5 @@
 import { formatBytes, formatDuration } from "../../../base/text/format.js";
-import type { BrokerReport, TopicReport } from "../broker-report.js";
+import type { BrokerReport, TopicReport } from "../../../core/links/broker-report.js";
 import type { BrokerState, Snapshot } from "../snapshot.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";

@@ -1,4 +1,4 @@
-import type { BrokerReport } from "../broker-report.js";
+import type { BrokerReport } from "../../../core/links/broker-report.js";
 import type { Snapshot } from "../snapshot.js";
 import type { Problem } from "./problem.js";
 import type { Sightings } from "./sightings.js";

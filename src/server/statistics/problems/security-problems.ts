@@ -1,6 +1,6 @@
 import { CERTIFICATE_WARNING_MS } from "../../../base/limits.js";
 import { formatDuration } from "../../../base/text/format.js";
-import type { BrokerReport, CertificateReport } from "../broker-report.js";
+import type { BrokerReport, CertificateReport } from "../../../core/links/broker-report.js";
 import type { Findings } from "./findings.js";
 import type { Problem } from "./problem.js";
 

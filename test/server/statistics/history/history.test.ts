@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { HistoryQuery } from "../../../../src/core/links/broker-report.js";
 import { KAFKA_BEGUN_AFTER } from "../../../../src/server/statistics/group-facts.js";
-import { History, type HistoryQuery } from "../../../../src/server/statistics/history/history.js";
+import { History } from "../../../../src/server/statistics/history/history.js";
 import { clusterSubject, groupSubject, type Subject, topicSubject } from "../../../../src/server/statistics/history/subjects.js";
 import type { Snapshot } from "../../../../src/server/statistics/snapshot.js";
 import { finish, snapshotOf } from "./snapshot-of.js";

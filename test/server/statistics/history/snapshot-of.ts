@@ -1,6 +1,6 @@
 import { term } from "../../../../src/base/ids.js";
 import type { Sliced } from "../../../../src/core/broker/groups/sliced.js";
-import type { BrokerReport } from "../../../../src/server/statistics/broker-report.js";
+import type { BrokerReport } from "../../../../src/core/links/broker-report.js";
 import { Placements } from "../../../../src/server/statistics/placements.js";
 import { combine, type Snapshot } from "../../../../src/server/statistics/snapshot.js";
 import { FakeGroupsView } from "../../../support/fake-groups-view.js";

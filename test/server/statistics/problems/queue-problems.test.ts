@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QueueSettings } from "../../../../src/base/queues/queue-settings.js";
+import type { QueueGroupReport } from "../../../../src/core/links/broker-report.js";
 import { queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.js";
-import type { QueueGroupReport } from "../../../../src/server/statistics/broker-report.js";
 import { freeSpace } from "../../../../src/server/statistics/problems/retention-advice.js";
 import { ObservedCluster } from "./observed-cluster.js";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { CertificateReport } from "../../../../src/server/statistics/broker-report.js";
+import type { CertificateReport } from "../../../../src/core/links/broker-report.js";
 import { ObservedCluster } from "./observed-cluster.js";
 
 const DAY_MS = 86_400_000;

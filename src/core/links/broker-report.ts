@@ -3,11 +3,35 @@
  * `ReportPartitionsResponse` (peer.proto), whose decoded form is the same.
  */
 
-import type { TierSizes } from "../../base/topics/tier-sums.js";
-import type { HeldSchedule } from "../../core/broker/queues/queues-port.js";
-import type { HoldUp } from "../../core/broker/transactions/participant/hold-ups.js";
-import type { StoreReport } from "./tier-meter.js";
-import type { Traffic } from "./traffic.js";
+import type { StoreCounts, TierSizes } from "../../base/topics/tier-sums.js";
+import type { HeldSchedule } from "../broker/queues/queues-port.js";
+import type { TierReport } from "../broker/tiers/tiers-port.js";
+import type { HoldUp } from "../broker/transactions/participant/hold-ups.js";
+import type { TopicPartition } from "../cluster/view.js";
+
+/** The rates at which records are written and read. */
+export interface Traffic {
+  /** Records per second that producers have written. */
+  readonly recordsIn: number;
+  /** Bytes per second that producers have written, as stored. */
+  readonly bytesIn: number;
+  /** Records per second that were sent to consumers. */
+  readonly recordsOut: number;
+  /** Bytes per second that were sent to consumers, as stored. */
+  readonly bytesOut: number;
+}
+
+export type DamagedObject = TopicPartition & TierReport["damaged"][number];
+
+/** A broker's work on the object store. */
+export interface StoreReport {
+  readonly counts: StoreCounts;
+  readonly uploadAfterMs: number;
+  /** The error of the partition whose work has failed for the longest time, and that time. Empty and 0 if none fails. */
+  readonly failure: string;
+  readonly failingMs: number;
+  readonly damaged: readonly DamagedObject[];
+}
 
 /** The resources that a broker uses. */
 export interface ResourceReport {
@@ -163,4 +187,21 @@ export interface PartitionsQuery {
   readonly topic: string;
   readonly first: number;
   readonly count: number;
+}
+
+/** Selects steps of all subjects. Large selections are read in pages. */
+export interface HistoryQuery {
+  readonly stepMs: number;
+  /** The number of the first step, counted since 1970. */
+  readonly first: number;
+  readonly count: number;
+  /** The number of subjects in the previous pages. */
+  readonly skip: number;
+}
+
+/** The selected steps of a subject, in the order of `StepRing.read`. */
+export interface SubjectValues {
+  readonly kind: string;
+  readonly key: string;
+  readonly values: readonly number[];
 }
