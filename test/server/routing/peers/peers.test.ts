@@ -3,9 +3,12 @@ import { test } from "node:test";
 import { type CallContext, ownCall } from "../../../../src/base/call-context.js";
 import type { QuireError } from "../../../../src/base/errors.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
+import { nodeId } from "../../../../src/base/ids.js";
 import { onTopic } from "../../../../src/server/routing/needs.js";
 import type { PeerCall } from "../../../../src/server/routing/peers/peer-call.js";
+import { Peers } from "../../../../src/server/routing/peers/peers.js";
 import type { Routing } from "../../../../src/server/routing/routing.js";
+import { startTestCluster } from "../../../../src/testing/start-test-cluster.js";
 import { Scenario } from "../../../simulation/scenarios/scenario.js";
 
 type Row = PeerCall<{ readonly topic: string }, string>;
@@ -13,7 +16,6 @@ type Row = PeerCall<{ readonly topic: string }, string>;
 const NEWS = { topic: "news" };
 const call = ownCall(() => 20_000);
 const as = (principal: string): CallContext => ({ ...call, caller: { principal, address: "client:1" } });
-const BROKERS = { flags: { "auth-mode": "optional", "auth-administrators": "root", "auth-allow-plaintext": "true" } };
 
 /** Defines a new kind on all brokers. `ask` sends it from a broker that is not the controller. `answered` lists the brokers that have run it as controller. */
 function defineGreeting(scenario: Scenario, changes: Partial<Row> = {}, whileAnswering: () => Promise<void> | undefined = () => undefined) {
@@ -53,17 +55,20 @@ test("a new kind needs only its row to reach the controller from another broker"
     assert.deepEqual(answered, [controller]);
   }));
 
-test("the receiver refuses a request whose user lacks a permission of the row", () =>
-  Scenario.run(
-    async (scenario) => {
-      const { ask, answered } = defineGreeting(scenario);
-      await assert.rejects(ask(NEWS, as("ada")), { reason: "PERMISSION_DENIED", message: /news/ });
-      assert.deepEqual(answered, []);
-      assert.match(await ask(NEWS, as("root")), /greets news/);
-    },
-    {},
-    BROKERS,
-  ));
+test("the receiver refuses a request whose user lacks a permission of the row", async (t) => {
+  // Scenarios have no logins. Each broker defines its requests when it starts, which reveals its `Peers`.
+  const defined = t.mock.method(Peers.prototype, "define");
+  const cluster = await startTestCluster({ brokers: 2, settings: { "auth.mode": "optional", "auth.administrators": "root" } });
+  t.after(() => cluster.stop());
+  const brokers = [...new Set(defined.mock.calls.map((each) => each.this as Peers))];
+  const answered: number[] = [];
+  const row = { kind: "greet", featureLevel: 1, writes: true, needs: ({ topic }: typeof NEWS) => [onTopic("alter", topic)] };
+  const [ask = assert.fail()] = brokers.map((peers, at) => peers.defineForBrokers({ ...row, answer: () => void answered.push(at + 1) }));
+  await assert.rejects(ask(nodeId(2), NEWS, as("ada")), { reason: "PERMISSION_DENIED", message: /news/ });
+  assert.deepEqual(answered, []);
+  await ask(nodeId(2), NEWS, as("root"));
+  assert.deepEqual(answered, [2]);
+});
 
 test("a request is not sent below its feature level", () =>
   Scenario.run(async (scenario) => {
