@@ -6,9 +6,9 @@ import { recordCodec } from "../../src/node/record-codec.js";
 import { checkPage } from "../../src/protocols/mqtt/state/sessions/backup/saved-rows.js";
 import { decodeHalfPage } from "../../src/protocols/rocketmq/state/half-captures.js";
 import { decodeDocument, encodeDocument } from "../../src/tools/backup/document.js";
-import { halfMessage } from "../support/half-message.js";
+import { SAVED_ROWS } from "../protocols/mqtt/support/saved-rows.js";
+import { halfMessage } from "../protocols/rocketmq/support/half-message.js";
 import { DETAILS, POSTPONEMENTS } from "../support/job-details.js";
-import { SAVED_ROWS } from "../support/mqtt/saved-rows.js";
 import type { Target } from "./target.js";
 
 export const backupTargets: readonly Target[] = [

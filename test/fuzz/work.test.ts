@@ -12,11 +12,11 @@ after(() => session.disconnect());
 const { drawFrom, mutate, repeated } = await import("./mutator.js");
 const { seeds } = await import("./seeds.js");
 const { attempt } = await import("./target.js");
-const { amqpTargets } = await import("./amqp-targets.js");
+const { amqpTargets } = await import("../protocols/amqp/fuzz/amqp-targets.js");
 const { filterTargets } = await import("./filter-targets.js");
 const { kafkaTargets } = await import("./kafka-targets.js");
 const { logTargets } = await import("./log-targets.js");
-const { mqttTargets } = await import("./mqtt-targets.js");
+const { mqttTargets } = await import("../protocols/mqtt/fuzz/mqtt-targets.js");
 const { wireTargets } = await import("./wire-targets.js");
 const { GROUP_MAGIC_BYTES, readGroup } = await import("../../src/core/storage/journal/journal-codec.js");
 

@@ -1,6 +1,6 @@
 /** Removes from an answer what two correct brokers need not share: texts of errors, times, the order of headers, and unused flags of confirms. */
 import type { Field, FieldTable, FieldValue } from "../../../src/protocols/amqp/model/field-table.js";
-import type { Received } from "../../support/amqp/raw-client.js";
+import type { Received } from "../../protocols/amqp/support/raw-client.js";
 import { shown } from "./operation.js";
 
 const IGNORED = ["channel", "replyText", "multiple", "requeue"];

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Received } from "../../support/amqp/raw-client.js";
+import type { Received } from "../../protocols/amqp/support/raw-client.js";
 import { until, WAIT_MS_MAX } from "../../support/until.js";
 import { Generator } from "./generator.js";
 import { Model } from "./model.js";

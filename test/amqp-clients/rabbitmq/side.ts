@@ -2,7 +2,7 @@ import { connect } from "node:net";
 import { splitAddress } from "../../../src/base/address.js";
 import { METHODS, type Method, type MethodKind } from "../../../src/protocols/amqp/listener/codec/methods.js";
 import { textField } from "../../../src/protocols/amqp/model/field-table.js";
-import { Closed, type Fields, RawClient, type Received } from "../../support/amqp/raw-client.js";
+import { Closed, type Fields, RawClient, type Received } from "../../protocols/amqp/support/raw-client.js";
 import { comparable } from "./comparable.js";
 import type { Model } from "./model.js";
 import { CHANNELS, CONNECTIONS, connectionOf, type Names, type Operation, shown } from "./operation.js";

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { sharedCluster } from "../../support/amqp/amqp-cluster.js";
+import { sharedCluster } from "../../protocols/amqp/support/amqp-cluster.js";
 import { ReusedQuire } from "../../support/reused-quire.js";
 
 const cluster = sharedCluster({ brokers: 1 });

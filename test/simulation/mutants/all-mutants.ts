@@ -1,4 +1,7 @@
-import { amqpMutants } from "./amqp-mutants.js";
+import { amqpMutants } from "../../protocols/amqp/simulation/amqp-mutants.js";
+import { mqttMutants } from "../../protocols/mqtt/simulation/mqtt-mutants.js";
+import { halfMessageMutants } from "../../protocols/rocketmq/simulation/half-message-mutants.js";
+import { rocketmqMutants } from "../../protocols/rocketmq/simulation/rocketmq-mutants.js";
 import { attachMutants } from "./attach-mutants.js";
 import { batchMutants } from "./batch-mutants.js";
 import { brokerMutants } from "./broker-mutants.js";
@@ -9,18 +12,13 @@ import { consensusMutants } from "./consensus-mutants.js";
 import { flowMutants } from "./flow-mutants.js";
 import { followMutants } from "./follow-mutants.js";
 import { groupMutants } from "./group-mutants.js";
-import { halfMessageMutants } from "./half-message-mutants.js";
 import { jobIdMutants } from "./job-id-mutants.js";
 import { jobsMutants } from "./jobs-mutants.js";
-import { mqttMutants } from "./mqtt-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { operationMutants } from "./operation-mutants.js";
 import { queueMutants } from "./queue-mutants.js";
 import { replicaMutants } from "./replica-mutants.js";
-
 import { resultMutants } from "./result-mutants.js";
-
-import { rocketmqMutants } from "./rocketmq-mutants.js";
 import { scheduleMutants } from "./schedule-mutants.js";
 
 import { storageMutants } from "./storage-mutants.js";

@@ -1,6 +1,6 @@
+import { ROCKETMQ_FLAGS } from "../../protocols/rocketmq/simulation/rocketmq-plan.js";
 import type { BrokerKeeper } from "./broker-keeper.js";
 import type { ClusterSimulation } from "./cluster-simulation.js";
-import { ROCKETMQ_FLAGS } from "./rocketmq/rocketmq-plan.js";
 import { SimBroker } from "./sim-broker.js";
 
 /** Creates the founders of a run, and the machines that can join. */

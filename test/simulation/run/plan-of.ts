@@ -1,11 +1,11 @@
+import { withAmqp } from "../../protocols/amqp/simulation/amqp-plan.js";
+import { withMqtt } from "../../protocols/mqtt/simulation/mqtt-plan.js";
+import { withRocketmq } from "../../protocols/rocketmq/simulation/rocketmq-plan.js";
 import type { World } from "../kernel/world.js";
-import { withAmqp } from "./amqp/amqp-plan.js";
 import { withCompaction } from "./compaction/compaction-plan.js";
 import { withJobs } from "./jobs/jobs-plan.js";
-import { withMqtt } from "./mqtt/mqtt-plan.js";
 import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
 import { withQueues } from "./queues/queue-plan.js";
-import { withRocketmq } from "./rocketmq/rocketmq-plan.js";
 import { withTiers } from "./tiers/tiers-plan.js";
 import { withTransactions } from "./transactions/transaction-plan.js";
 

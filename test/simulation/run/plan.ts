@@ -2,14 +2,14 @@ import { KIB, MIB } from "../../../src/base/limits.js";
 import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
 import type { TopicSettings } from "../../../src/client/index.js";
 import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { AmqpPlan } from "./amqp/amqp-plan.js";
+import type { AmqpPlan } from "../../protocols/amqp/simulation/amqp-plan.js";
+import type { MqttPlan } from "../../protocols/mqtt/simulation/mqtt-plan.js";
+import type { RocketmqPlan } from "../../protocols/rocketmq/simulation/rocketmq-plan.js";
 import type { CompactionPlan } from "./compaction/compaction-plan.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive, isDestructive } from "./fault-kinds.js";
 import { drawGroups, type GroupPlan } from "./group-plan.js";
 import type { JobsPlan } from "./jobs/jobs-plan.js";
-import type { MqttPlan } from "./mqtt/mqtt-plan.js";
 import type { QueuesPlan } from "./queues/queue-plan.js";
-import type { RocketmqPlan } from "./rocketmq/rocketmq-plan.js";
 import type { TiersPlan } from "./tiers/tiers-plan.js";
 import type { TransactionsPlan } from "./transactions/transaction-plan.js";
 

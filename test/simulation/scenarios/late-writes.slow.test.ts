@@ -5,10 +5,10 @@ import type { Topic } from "../../../src/client/index.js";
 import { append } from "../../../src/server/routing/append.js";
 import { encodeRecords } from "../../../src/server/routing/encode-batch.js";
 import { write } from "../../../src/server/routing/streams/write.js";
+import { call } from "../../protocols/amqp/scenarios/stored-queue-support.js";
+import { cutOff } from "../../protocols/amqp/scenarios/temporary-queue-support.js";
 import type { SimBroker } from "../run/sim-broker.js";
 import { Scenario, SECOND_MS } from "./scenario.js";
-import { call } from "./stored-queue-support.js";
-import { cutOff } from "./temporary-queue-support.js";
 
 const records = [{ value: Buffer.from("1"), headers: [] }];
 

@@ -12,14 +12,14 @@ import { activeProducers } from "../../../src/core/broker/transactions/participa
 import { offerKafkaBatch } from "../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
 import { Code, Encoding, MessageType, messagingService } from "../../../src/protocols/rocketmq/listener/messages.js";
 import { callUnary } from "../../../src/wire/call.js";
-import { RawClient as AmqpClient } from "../../support/amqp/raw-client.js";
+import { ScenarioQueue } from "../../protocols/amqp/scenarios/stored-queue-support.js";
+import { RawClient as AmqpClient } from "../../protocols/amqp/support/raw-client.js";
+import { prepareMqtt } from "../../protocols/mqtt/simulation/prepare-mqtt.js";
+import { RawClient as MqttClient } from "../../protocols/mqtt/support/raw-client.js";
 import { BASE_TIMESTAMP_MS, batchOf, headerOf } from "../../support/batches.js";
 import { kafkaBatch, kafkaRecord } from "../../support/kafka-records.js";
-import { RawClient as MqttClient } from "../../support/mqtt/raw-client.js";
-import { prepareMqtt } from "../run/mqtt/prepare-mqtt.js";
 import { GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 import { openSend, readValues, recordOf } from "./send-client.js";
-import { ScenarioQueue } from "./stored-queue-support.js";
 
 /** Writes directly to the leader, so that the batches of one turn meet. Each value has a producer of its own. */
 async function atLeader(scenario: Scenario, { topic }: ScenarioClient, queue?: ScenarioQueue) {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KIB, MIB } from "../../../src/base/limits.js";
-import { MqttScenario, persistent } from "../../support/mqtt/mqtt-scenario.js";
+import { call, ScenarioQueue } from "../../protocols/amqp/scenarios/stored-queue-support.js";
+import { MqttScenario, persistent } from "../../protocols/mqtt/support/mqtt-scenario.js";
 import { assertBetween, GROUP, MINUTE_MS, numbers } from "./scenario.js";
-import { call, ScenarioQueue } from "./stored-queue-support.js";
 import { onTierStage, type TierStage } from "./tier-stage.js";
 
 const LARGE = "x".repeat(128 * KIB);

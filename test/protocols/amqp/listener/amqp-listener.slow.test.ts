@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { test } from "node:test";
 import { connect } from "amqplib";
 import { amqpLimits } from "../../../../src/protocols/amqp/model/amqp-limits.js";
-import { sharedCluster, uniqueName } from "../../../support/amqp/amqp-cluster.js";
 import { until } from "../../../support/until.js";
+import { sharedCluster, uniqueName } from "../support/amqp-cluster.js";
 
 const cluster = sharedCluster();
 

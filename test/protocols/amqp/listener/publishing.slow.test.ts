@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { test } from "node:test";
 import type { Channel, ConsumeMessage, GetMessage, Options } from "amqplib";
 import { connect as connectQuire, text } from "../../../../src/client/index.js";
-import { sharedCluster, uniqueName } from "../../../support/amqp/amqp-cluster.js";
+import { sharedCluster, uniqueName } from "../support/amqp-cluster.js";
 
 const cluster = sharedCluster();
 const body = (content: string): Buffer => Buffer.from(content);

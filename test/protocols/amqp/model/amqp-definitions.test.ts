@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { definitionsParts } from "../../../../src/protocols/amqp/client/definitions-parts.js";
 import { countOf, readDefinitions } from "../../../../src/protocols/amqp/model/definitions-file.js";
-import { SHOP } from "../../../support/amqp-definitions.js";
+import { SHOP } from "../support/amqp-definitions.js";
 
 test("wrong definitions are refused with the place of the mistake, and without a password", () => {
   const queue = { vhost: "/", name: "q" };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkPolicyDefinition } from "../../../../src/protocols/amqp/model/policy-definition.js";
 import { checkQueueSpec, checkSameQueue, queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.js";
-import { policySpec, queueSpec } from "../../../support/amqp/specs.js";
+import { policySpec, queueSpec } from "../support/specs.js";
 
 const QUORUM = { "x-queue-type": "quorum" };
 const rulesOf = (json: object, definition = {}) => queueRulesOf(queueSpec("q", json).arguments, { definition });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { MessageRouter } from "../../../../src/protocols/amqp/service/publish.js";
 import type { TopologyView } from "../../../../src/protocols/amqp/service/topology-port.js";
 import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
-import { exchangeSpec, messageTo } from "../../../support/amqp/specs.js";
+import { exchangeSpec, messageTo } from "../support/specs.js";
 
 function route(queues: number, values: number): unknown {
   const topology = { exchange: () => exchangeSpec("x"), catchUpIfPossible() {}, route: () => ({ queues: Array(queues).fill({}), delayed: new Set() }) };

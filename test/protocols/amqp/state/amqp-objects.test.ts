@@ -12,7 +12,7 @@ import type { AmqpMetadataChange } from "../../../../src/protocols/amqp/state/am
 import { AmqpObjects } from "../../../../src/protocols/amqp/state/amqp-objects.js";
 import { checkPolicyPattern } from "../../../../src/protocols/amqp/state/policy-table.js";
 import { founding, node, spec } from "../../../core/cluster/examples.js";
-import { at, exchangeSpec, policySpec, queueSpec, toExchange, toQueue } from "../../../support/amqp/specs.js";
+import { at, exchangeSpec, policySpec, queueSpec, toExchange, toQueue } from "../support/specs.js";
 
 const placements = [[1, 2, 3].map(node)];
 

@@ -14,7 +14,7 @@ import { planRestore, type RestoreChoices } from "../../../../src/tools/backup/r
 import { pointAt } from "../../../../src/tools/backup/restore-point.js";
 import { runRestore } from "../../../../src/tools/backup/run-restore.js";
 import { MemoryStore } from "../../../core/object-store/memory-store.js";
-import { SHOP } from "../../../support/amqp-definitions.js";
+import { SHOP } from "../support/amqp-definitions.js";
 
 const { signal } = new AbortController();
 const NOW_MS = Date.UTC(2030, 0);

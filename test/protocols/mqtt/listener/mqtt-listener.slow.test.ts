@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { connect } from "node:tls";
 import { connectAsync } from "mqtt";
 import { splitAddress } from "../../../../src/base/address.js";
-import { RawClient } from "../../../support/mqtt/raw-client.js";
-import { ContractCluster } from "../../contract/contract-cluster.js";
+import { ContractCluster } from "../../together/contract/contract-cluster.js";
+import { RawClient } from "../support/raw-client.js";
 
 test("one port serves TLS and secure WebSocket with certificates and any ALPN name, and an administrator's close sends the will", async (t) => {
   await using cluster = await ContractCluster.start();

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { splitAddress } from "../../../../src/base/address.js";
 import type { AccessRule } from "../../../../src/client/index.js";
-import { sharedCluster, uniqueName } from "../../../support/mqtt/mqtt-cluster.js";
-import { type ConnectOptions, RawClient } from "../../../support/mqtt/raw-client.js";
 import { connectTls, foreign, ours, pemOf } from "../../../wire/tls/tls-fixture.js";
+import { sharedCluster, uniqueName } from "../support/mqtt-cluster.js";
+import { type ConnectOptions, RawClient } from "../support/raw-client.js";
 
 const NOT_AUTHORIZED = 0x87;
 /** The code in SUBACK, for both versions. */

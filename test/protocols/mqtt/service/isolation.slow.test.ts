@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { offerKafkaBatch } from "../../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
 import { kafkaBatch, kafkaRecord } from "../../../support/kafka-records.js";
-import { MqttScenario, persistent } from "../../../support/mqtt/mqtt-scenario.js";
-import { publishPacket } from "../../../support/mqtt/raw-client.js";
+import { MqttScenario, persistent } from "../support/mqtt-scenario.js";
+import { publishPacket } from "../support/raw-client.js";
 
 /** Maps `frail/#` to a topic with one replica. Returns the node ids, beginning with that of the replica. */
 async function mapFrail({ client: { quire }, scenario }: MqttScenario): Promise<[number, number, number]> {

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { mappingLimits } from "../../../../src/protocols/mqtt/model/mapping.js";
 import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.js";
 import { numbers } from "../../../simulation/scenarios/scenario.js";
-import { MqttScenario, persistent } from "../../../support/mqtt/mqtt-scenario.js";
-import type { ConnectOptions } from "../../../support/mqtt/raw-client.js";
+import { MqttScenario, persistent } from "../support/mqtt-scenario.js";
+import type { ConnectOptions } from "../support/raw-client.js";
 
 async function subscribeAndLeave(mqtt: MqttScenario, options: ConnectOptions, filter: string): Promise<void> {
   const client = await mqtt.raw(2, options);

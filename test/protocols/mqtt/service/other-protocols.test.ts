@@ -6,7 +6,7 @@ import { text } from "../../../../src/client/index.js";
 import { mqttLimits } from "../../../../src/protocols/mqtt/model/mqtt-limits.js";
 import { callUnary } from "../../../../src/wire/call.js";
 import { produceService, transactionService } from "../../../../src/wire/services.js";
-import { MqttScenario, persistent } from "../../../support/mqtt/mqtt-scenario.js";
+import { MqttScenario, persistent } from "../support/mqtt-scenario.js";
 
 test("a name with a line break is refused from a device, and skipped if it is stored", () =>
   MqttScenario.run(async (mqtt) => {

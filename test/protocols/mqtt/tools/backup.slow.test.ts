@@ -21,8 +21,8 @@ import { pointAt } from "../../../../src/tools/backup/restore-point.js";
 import { runRestore } from "../../../../src/tools/backup/run-restore.js";
 import { verifyBackups } from "../../../../src/tools/backup/verify-backups.js";
 import { MemoryStore } from "../../../core/object-store/memory-store.js";
-import { MqttScenario, persistent } from "../../../support/mqtt/mqtt-scenario.js";
-import { publishPacket } from "../../../support/mqtt/raw-client.js";
+import { MqttScenario, persistent } from "../support/mqtt-scenario.js";
+import { publishPacket } from "../support/raw-client.js";
 
 const { signal } = new AbortController();
 const RETAIN = { retain: true };

@@ -6,7 +6,7 @@ import { secretOf } from "../../../../src/protocols/rocketmq/listener/credential
 import { newAccessKey } from "../../../../src/server/security/logins/api-token.js";
 import { LoginFixture } from "../../../server/security/logins/login-fixture.js";
 import { refusal } from "../../../support/refusals.js";
-import { signedHeaders } from "../../../support/rocketmq/signed-headers.js";
+import { signedHeaders } from "../support/signed-headers.js";
 
 const HOUR_MS = 3_600_000;
 

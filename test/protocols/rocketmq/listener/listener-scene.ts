@@ -12,8 +12,8 @@ import { dialWith } from "../../../../src/wire/channel/grpc-channel.js";
 import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
 import { guardsFixture } from "../../../server/listener/guards-fixture.js";
 import { recordingLogger } from "../../../support/recording-logger.js";
-import { RawClient, type RawOptions } from "../../../support/rocketmq/raw-client.js";
 import { TcpProxy } from "../../../support/tcp-proxy.js";
+import { RawClient, type RawOptions } from "../support/raw-client.js";
 
 const CHANNEL = { ...clientChannelOptions, "grpc.use_local_subchannel_pool": 1, "grpc.ssl_target_name_override": "localhost" };
 

@@ -18,10 +18,10 @@ import { dialWith } from "../../../../src/wire/channel/grpc-channel.js";
 import { clientChannelOptions } from "../../../../src/wire/channel-options.js";
 import { MemoryStore } from "../../../core/object-store/memory-store.js";
 import { FakeClock } from "../../../support/fake-clock.js";
-import { codeOf, RawClient } from "../../../support/rocketmq/raw-client.js";
-import { startRocketmqCluster } from "../../../support/rocketmq/rocketmq-cluster.js";
-import { signedHeaders } from "../../../support/rocketmq/signed-headers.js";
-import { ContractCluster } from "../../contract/contract-cluster.js";
+import { ContractCluster } from "../../together/contract/contract-cluster.js";
+import { codeOf, RawClient } from "../support/raw-client.js";
+import { startRocketmqCluster } from "../support/rocketmq-cluster.js";
+import { signedHeaders } from "../support/signed-headers.js";
 
 const HOUR_MS = 3_600_000;
 const endpoints = { scheme: AddressScheme.DOMAIN_NAME, addresses: [{ host: "proxy.example", port: 443 }] };

@@ -12,9 +12,9 @@ import { Code, OK, Refusal } from "../../../../src/protocols/rocketmq/listener/s
 import { PING_INTERVAL_MS } from "../../../../src/server/listener/grpc/live-connections.js";
 import { callUnary } from "../../../../src/wire/call.js";
 import { makeCertificates } from "../../../support/certificates.js";
-import { codeOf } from "../../../support/rocketmq/raw-client.js";
-import { signedHeaders } from "../../../support/rocketmq/signed-headers.js";
 import { until } from "../../../support/until.js";
+import { codeOf } from "../support/raw-client.js";
+import { signedHeaders } from "../support/signed-headers.js";
 import { listenerScene } from "./listener-scene.js";
 
 const simple: RocketmqHandlers = { Heartbeat: async () => ({}), Telemetry: (_edge, _call, send) => async (command) => void send(command) };

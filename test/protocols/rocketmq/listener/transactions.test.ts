@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, suite, test } from "node:test";
 import { MIB } from "../../../../src/base/limits.js";
 import type { CreateTopicOptions } from "../../../../src/client/index.js";
-import { halfProducer, sortedValues } from "../../../support/rocketmq/half-producer.js";
-import { startRocketmqCluster } from "../../../support/rocketmq/rocketmq-cluster.js";
+import { halfProducer, sortedValues } from "../support/half-producer.js";
+import { startRocketmqCluster } from "../support/rocketmq-cluster.js";
 
 suite("transactional messages", () => {
   let mq: Awaited<ReturnType<typeof startRocketmqCluster>>;

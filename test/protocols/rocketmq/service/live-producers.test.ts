@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CallContext } from "../../../../src/base/call-context.js";
 import { LiveProducers } from "../../../../src/protocols/rocketmq/service/live-producers.js";
-import { halfMessage } from "../../../support/half-message.js";
+import { halfMessage } from "../support/half-message.js";
 
 test("only a connected producer of the sender's user is asked, and only while it may write the topic", () => {
   const producers = new LiveProducers();

@@ -12,8 +12,8 @@ import { type HalfMessage, type HalfOutcome, halfLimits } from "../../../../src/
 import { HalfState } from "../../../../src/protocols/rocketmq/state/half-state.js";
 import { LocalHalfMessages } from "../../../../src/protocols/rocketmq/state/local-half-messages.js";
 import { FakeClock } from "../../../support/fake-clock.js";
-import { halfMessage } from "../../../support/half-message.js";
 import { createLocalBroker } from "../../../support/local-broker.js";
+import { halfMessage } from "../support/half-message.js";
 
 const AT = { topic: "orders", partition: 0 };
 

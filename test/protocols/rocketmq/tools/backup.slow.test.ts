@@ -10,8 +10,8 @@ import { planRestore } from "../../../../src/tools/backup/restore-plan.js";
 import { pointAt } from "../../../../src/tools/backup/restore-point.js";
 import { runRestore } from "../../../../src/tools/backup/run-restore.js";
 import { MemoryStore } from "../../../core/object-store/memory-store.js";
-import { halfProducer, sortedValues } from "../../../support/rocketmq/half-producer.js";
-import { startRocketmqCluster } from "../../../support/rocketmq/rocketmq-cluster.js";
+import { halfProducer, sortedValues } from "../support/half-producer.js";
+import { startRocketmqCluster } from "../support/rocketmq-cluster.js";
 
 const { signal } = new AbortController();
 

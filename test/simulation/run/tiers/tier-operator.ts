@@ -1,7 +1,7 @@
 import { QuireError } from "../../../../src/client/index.js";
 import { DEFAULT_MQTT_TOPIC } from "../../../../src/protocols/mqtt/model/mapping.js";
+import { MAPPED } from "../../../protocols/mqtt/simulation/mqtt-plan.js";
 import type { ClusterSimulation } from "../cluster-simulation.js";
-import { MAPPED } from "../mqtt/mqtt-plan.js";
 import type { Plan } from "../plan.js";
 import { type ClientLife, SimClient } from "../sim-client.js";
 import type { TierObserver } from "./tier-observer.js";

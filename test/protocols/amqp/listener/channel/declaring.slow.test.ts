@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfirmChannel } from "amqplib";
-import { sharedCluster, uniqueName } from "../../../../support/amqp/amqp-cluster.js";
+import { sharedCluster, uniqueName } from "../../support/amqp-cluster.js";
 
 const cluster = sharedCluster();
 const BODY = Buffer.from("a");

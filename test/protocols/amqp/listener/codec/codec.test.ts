@@ -10,7 +10,7 @@ import { readMethod } from "../../../../../src/protocols/amqp/listener/codec/met
 import { type Domain, METHODS, type MethodKind } from "../../../../../src/protocols/amqp/listener/codec/methods.js";
 import { textField } from "../../../../../src/protocols/amqp/model/field-table.js";
 import type { MessageProperties } from "../../../../../src/protocols/amqp/model/message.js";
-import { encoded, frameOf, methodFrame, methodOf } from "../../../../support/amqp/raw-client.js";
+import { encoded, frameOf, methodFrame, methodOf } from "../../support/raw-client.js";
 
 const require = createRequire(import.meta.url);
 /** The codec of amqplib, which is generated from RabbitMQ's specification. */

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { QuireError } from "../../../../../src/base/errors.js";
 import { FrameType } from "../../../../../src/protocols/amqp/listener/codec/frames.js";
 import { amqpQueueNotFound } from "../../../../../src/protocols/amqp/model/amqp-refusals.js";
-import { frameOf, methodFrame, methodOf } from "../../../../support/amqp/raw-client.js";
+import { frameOf, methodFrame, methodOf } from "../../support/raw-client.js";
 import { gate, kindsOf, ListenerScene } from "./listener-scene.js";
 
 const missing = amqpQueueNotFound({ vhost: "/", name: "q" });

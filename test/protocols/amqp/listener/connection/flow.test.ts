@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { KIB, MIB } from "../../../../../src/base/limits.js";
 import { FrameType } from "../../../../../src/protocols/amqp/listener/codec/frames.js";
 import type { FieldTable } from "../../../../../src/protocols/amqp/model/field-table.js";
-import { encoded, frameOf, methodOf, type RawClient } from "../../../../support/amqp/raw-client.js";
+import { encoded, frameOf, methodOf, type RawClient } from "../../support/raw-client.js";
 import { gate, kindsOf, ListenerScene } from "./listener-scene.js";
 
 const HEARTBEAT = frameOf(FrameType.heartbeat, 0, Buffer.alloc(0));

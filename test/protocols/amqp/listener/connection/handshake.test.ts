@@ -6,7 +6,7 @@ import { encodeTable } from "../../../../../src/protocols/amqp/model/table-codec
 import { credentialsInPassword } from "../../../../../src/server/security/logins/login-policy.js";
 import { connection, LoginFixture } from "../../../../server/security/logins/login-fixture.js";
 import { MockProvider, signingKey } from "../../../../server/security/logins/mock-provider.js";
-import { methodFrame } from "../../../../support/amqp/raw-client.js";
+import { methodFrame } from "../../support/raw-client.js";
 import { kindsOf, ListenerScene, type SceneOptions } from "./listener-scene.js";
 
 const RULE = { principal: "user:ada", deny: false, operation: "describe", resource: "vhost", name: "/" } as const;

@@ -16,8 +16,8 @@ import { SocketServer } from "../../../../../src/server/listener/socket-server.j
 import type { ConnectionSecurity } from "../../../../../src/wire/tls/connection-security.js";
 import { guardsFixture } from "../../../../server/listener/guards-fixture.js";
 import { TestNetwork } from "../../../../simulation/network/test-network.js";
-import { Closed, methodOf, type OpenOptions, RawClient } from "../../../../support/amqp/raw-client.js";
 import { recordingLogger } from "../../../../support/recording-logger.js";
+import { Closed, methodOf, type OpenOptions, RawClient } from "../../support/raw-client.js";
 
 export interface SceneOptions {
   /** Default: no logins. */

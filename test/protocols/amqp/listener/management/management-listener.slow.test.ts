@@ -5,9 +5,9 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
 import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.js";
-import { sharedCluster, uniqueName } from "../../../../support/amqp/amqp-cluster.js";
 import type { Message } from "../../../../support/stubs.js";
 import { until } from "../../../../support/until.js";
+import { sharedCluster, uniqueName } from "../../support/amqp-cluster.js";
 import { callApi } from "./call-api.js";
 
 const [port = 0] = await freePorts(1);

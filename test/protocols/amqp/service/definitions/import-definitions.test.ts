@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { ImportEntry, Quire } from "../../../../../src/client/index.js";
 import { startTestCluster, type TestCluster } from "../../../../../src/testing/index.js";
-import { SHOP, userEntry } from "../../../../support/amqp-definitions.js";
+import { SHOP, userEntry } from "../../support/amqp-definitions.js";
 
 let cluster: TestCluster;
 let quire: Quire;

@@ -3,8 +3,8 @@ import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import type { Message } from "amqplib";
 import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
-import { sharedCluster, uniqueName } from "../../../../support/amqp/amqp-cluster.js";
 import { until } from "../../../../support/until.js";
+import { sharedCluster, uniqueName } from "../../support/amqp-cluster.js";
 
 const cluster = sharedCluster();
 const BROKERS = [1, 2, 3];

@@ -10,8 +10,8 @@ import { FrameReader, writeFrame } from "../../../../../src/protocols/amqp/servi
 import { Link } from "../../../../../src/protocols/amqp/service/temporary/relay/link.js";
 import type { GuestNotes, OwnerNotes } from "../../../../../src/protocols/amqp/service/temporary/relay/notes.js";
 import { type QueueOwner, RemoteQueue } from "../../../../../src/protocols/amqp/service/temporary/relay/remote-queue.js";
-import { messageTo, queueSpec } from "../../../../support/amqp/specs.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
+import { messageTo, queueSpec } from "../../support/specs.js";
 
 const MESSAGES: AmqpMessage[] = [
   { exchange: "", routingKey: "", properties: {}, body: Buffer.alloc(0) },

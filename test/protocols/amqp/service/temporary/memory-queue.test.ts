@@ -11,9 +11,9 @@ import type { Delivery, Disposition } from "../../../../../src/protocols/amqp/se
 import { MemoryBudget } from "../../../../../src/protocols/amqp/service/temporary/queue/memory-budget.js";
 import { MemoryQueue } from "../../../../../src/protocols/amqp/service/temporary/queue/memory-queue.js";
 import { ownSessionCall } from "../../../../../src/server/routing/streams/own-session-call.js";
-import { ScenarioConsumer } from "../../../../simulation/scenarios/stored-queue-support.js";
 import { FakeClock, settle } from "../../../../support/fake-clock.js";
 import { fakeSessionCall } from "../../../../support/fake-session-call.js";
+import { ScenarioConsumer } from "../../scenarios/stored-queue-support.js";
 
 const call = ownSessionCall();
 const numberOf = ({ message }: Pick<Delivery, "message">): number => Number.parseInt(String(message.body), 10);

@@ -11,8 +11,8 @@ import type { TemporaryQueues } from "../../../../../src/protocols/amqp/service/
 import { KnownTopology } from "../../../../../src/protocols/amqp/service/topology/known-topology.js";
 import { AmqpObjects } from "../../../../../src/protocols/amqp/state/amqp-objects.js";
 import { founding, node, spec } from "../../../../core/cluster/examples.js";
-import { at, messageTo, policySpec, queueSpec, toQueue } from "../../../../support/amqp/specs.js";
 import { FakeClock } from "../../../../support/fake-clock.js";
+import { at, messageTo, policySpec, queueSpec, toQueue } from "../../support/specs.js";
 
 test("a snapshot of the metadata replaces the bindings, the queues and the policies by which a broker routes", () => {
   const record = { ...founding(1, 2, 3), featureLevel: NEWEST_FEATURE_LEVEL };

@@ -5,7 +5,7 @@ import type { BindingSpec, ExchangeInfo, ExchangeSpec, PolicySpec } from "../../
 import type { AmqpQueue } from "../../../../../src/protocols/amqp/service/amqp-queue.js";
 import { type Binding, CREATE_INDEX } from "../../../../../src/protocols/amqp/service/topology/binding-index.js";
 import { Router } from "../../../../../src/protocols/amqp/service/topology/router.js";
-import { exchangeSpec, messageTo, policySpec, toExchange, toQueue } from "../../../../support/amqp/specs.js";
+import { exchangeSpec, messageTo, policySpec, toExchange, toQueue } from "../../support/specs.js";
 
 /** Every queue exists, and is represented by its name. */
 function routerOf(specs: readonly ExchangeSpec[], bindings: readonly BindingSpec[]) {

@@ -4,7 +4,7 @@ import { QuireError } from "../../../../../src/base/errors.js";
 import { QueueState } from "../../../../../src/core/broker/queues/state/queue-state.js";
 import { amqpLimits } from "../../../../../src/protocols/amqp/model/amqp-limits.js";
 import { deadLetterOf } from "../../../../../src/protocols/amqp/service/dead-letters/dead-letter-of.js";
-import { messageTo } from "../../../../support/amqp/specs.js";
+import { messageTo } from "../../support/specs.js";
 import { amqpGroup } from "./amqp-group.js";
 
 const DLX = { deadLetterExchange: "dlx" };

@@ -2,7 +2,7 @@ import { generate, type Packet } from "mqtt-packet";
 import { MIB } from "../../../../../src/base/limits.js";
 import { PacketReader } from "../../../../../src/protocols/mqtt/listener/codec/packet-reader.js";
 import type { ClientPacket, Version } from "../../../../../src/protocols/mqtt/listener/codec/packets.js";
-import { connectPacket, publishPacket } from "../../../../support/mqtt/raw-client.js";
+import { connectPacket, publishPacket } from "../../support/raw-client.js";
 
 /** All properties of a message, in the words of `mqtt-packet`. */
 export const PROPERTIES = {

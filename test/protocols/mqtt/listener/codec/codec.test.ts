@@ -5,7 +5,7 @@ import { generate } from "mqtt-packet";
 import type { Publish, Version } from "../../../../../src/protocols/mqtt/listener/codec/packets.js";
 import { encodePublish, SharedEncodings } from "../../../../../src/protocols/mqtt/listener/codec/write-packet.js";
 import { NO_PROPERTIES } from "../../../../../src/protocols/mqtt/model/message.js";
-import { connectPacket, publishPacket } from "../../../../support/mqtt/raw-client.js";
+import { connectPacket, publishPacket } from "../../support/raw-client.js";
 import { deliveryOf } from "../connection/listener-scene.js";
 import { conversation, PROPERTIES, readAll } from "./client-packets.js";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { connectPacket, publishPacket, type RawClient } from "../../../../support/mqtt/raw-client.js";
+import { connectPacket, publishPacket, type RawClient } from "../../support/raw-client.js";
 import { DENIED, type Stage, sharedStage } from "./stage.js";
 
 const { claim } = sharedStage();

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type ConnectOptions, connectPacket, publishPacket, type RawClient } from "../../../../support/mqtt/raw-client.js";
+import { type ConnectOptions, connectPacket, publishPacket, type RawClient } from "../../support/raw-client.js";
 import { DENIED, EVERY_QOS, type Stage, sharedStage } from "./stage.js";
 
 const { claim, persistentClaim } = sharedStage();

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { IPublishPacket, Packet } from "mqtt-packet";
 import type { Qos } from "../../../../../src/protocols/mqtt/model/message.js";
-import { MqttScenario } from "../../../../support/mqtt/mqtt-scenario.js";
-import type { ConnectOptions, RawClient } from "../../../../support/mqtt/raw-client.js";
+import { MqttScenario } from "../../support/mqtt-scenario.js";
+import type { ConnectOptions, RawClient } from "../../support/raw-client.js";
 import { citedIds } from "./statements.js";
 
 /** In simulated time, a healthy cluster has done all that a packet causes by then. */

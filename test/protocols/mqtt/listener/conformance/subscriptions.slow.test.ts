@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { numbers } from "../../../../simulation/scenarios/scenario.js";
-import { publishPacket } from "../../../../support/mqtt/raw-client.js";
+import { publishPacket } from "../../support/raw-client.js";
 import { DENIED, EVERY_QOS, type Stage, sharedStage } from "./stage.js";
 
 const { claim, persistentClaim } = sharedStage();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../../src/base/errors.js";
-import { connectPacket, publishPacket } from "../../../../support/mqtt/raw-client.js";
+import { connectPacket, publishPacket } from "../../support/raw-client.js";
 import { ListenerScene } from "./listener-scene.js";
 
 const DISCONNECT = { cmd: "disconnect" } as const;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Packet } from "mqtt-packet";
 import { QuireError } from "../../../../../src/base/errors.js";
 import { KIB, MIB } from "../../../../../src/base/limits.js";
-import { publishPacket } from "../../../../support/mqtt/raw-client.js";
+import { publishPacket } from "../../support/raw-client.js";
 import { deliveryOf, ListenerScene } from "./listener-scene.js";
 
 const DENIED = new QuireError("PERMISSION_DENIED", "no rule allows this client to use that name");

@@ -7,8 +7,8 @@ import { generate } from "mqtt-packet";
 import { type ClientOptions, createWebSocketStream, WebSocket } from "ws";
 import { isTrustedOrigin } from "../../../../../src/protocols/mqtt/listener/connection/origins.js";
 import { freePorts } from "../../../../../src/tools/local-cluster/free-ports.js";
-import { connectPacket, publishPacket, RawClient } from "../../../../support/mqtt/raw-client.js";
 import { until } from "../../../../support/until.js";
+import { connectPacket, publishPacket, RawClient } from "../../support/raw-client.js";
 import { deliveryOf, ListenerScene, type SceneOptions } from "./listener-scene.js";
 
 async function start(t: TestContext, options: SceneOptions = {}) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MqttClientsOptions } from "../../../../../src/client/index.js";
-import { MqttScenario, persistent } from "../../../../support/mqtt/mqtt-scenario.js";
+import { MqttScenario, persistent } from "../../support/mqtt-scenario.js";
 
 const NOTHING = { online: 0, offline: 0, subscriptions: 0, sharedGroups: 0, backlog: 0, inflight: 0, outbox: 0, retained: 0, retainedBytes: 0, dropped: [] };
 const COMPLETE = { unavailableCoordinators: [], unreportedBrokers: [] };

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { mappingLimits } from "../../../../../src/protocols/mqtt/model/mapping.js";
 import { mqttOf } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.js";
 import { MINUTE_MS, numbers, SECOND_MS } from "../../../../simulation/scenarios/scenario.js";
-import { MqttScenario, persistent } from "../../../../support/mqtt/mqtt-scenario.js";
-import type { RawClient } from "../../../../support/mqtt/raw-client.js";
+import { MqttScenario, persistent } from "../../support/mqtt-scenario.js";
+import type { RawClient } from "../../support/raw-client.js";
 
 /** Publishes `NAME NUMBER` through each broker while the steps run, and returns the acknowledged payloads. */
 async function publishDuring(mqtt: MqttScenario, steps: readonly (() => Promise<unknown>)[]): Promise<string[]> {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { ClientType, FilterType, type Message, protoTimeOf } from "../../../../../src/protocols/rocketmq/listener/messages.js";
 import { clientChannelOptions } from "../../../../../src/wire/channel-options.js";
 import { Scenario, type ScenarioClient } from "../../../../simulation/scenarios/scenario.js";
-import { codeOf, RawClient } from "../../../../support/rocketmq/raw-client.js";
+import { codeOf, RawClient } from "../../support/raw-client.js";
 
 export const textsOf = (messages: readonly Message[]) => messages.map(({ body, systemProperties }) => `${body}#${systemProperties?.deliveryAttempt}`);
 

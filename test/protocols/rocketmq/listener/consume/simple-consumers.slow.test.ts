@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { assertBetween } from "../../../../simulation/scenarios/scenario.js";
-import { codeOf } from "../../../../support/rocketmq/raw-client.js";
+import { codeOf } from "../../support/raw-client.js";
 import { onStage, textsOf } from "./consumer-stage.js";
 
 describe("a simple consumer", () => {

@@ -6,7 +6,7 @@ import { exportRows } from "../../../../../../src/protocols/mqtt/state/sessions/
 import { checkPage, type RowOf, savedLimits } from "../../../../../../src/protocols/mqtt/state/sessions/backup/saved-rows.js";
 import { Tables } from "../../../../../../src/protocols/mqtt/state/sessions/tables.js";
 import { decodeTables, encodeTables } from "../../../../../../src/protocols/mqtt/state/sessions/tables-snapshot.js";
-import { SAVED_ROWS } from "../../../../../support/mqtt/saved-rows.js";
+import { SAVED_ROWS } from "../../../support/saved-rows.js";
 
 const SOURCE = replicaSetId(7);
 const PAGE = JSON.stringify(SAVED_ROWS);

@@ -1,0 +1,23 @@
+import { type Mutant, mutantsOf } from "../../../simulation/mutants/mutant.js";
+
+const mutant = mutantsOf("amqp");
+
+export const amqpMutants: readonly Mutant[] = [
+  mutant("a message is confirmed when its first queue has it", ["protocols/amqp/listener/channel/publish-batcher.js", "open: routed.queues.length", "open: 1"]),
+  mutant("a new leader does not flag the messages that its predecessor may have sent", [
+    "protocols/amqp/state/consumers/send-horizon.js",
+    "Number(offset < (this.#doubtfulBefore[priority] ?? 0))",
+    "0",
+  ]),
+  mutant("a dead letter is finished although its target has not confirmed it", [
+    "protocols/amqp/state/message-limits/exchange-letters.js",
+    "refusals.get(position)",
+    "undefined",
+  ]),
+  mutant("the controller grants a name twice", [
+    "protocols/amqp/service/temporary/names/grant-table.js",
+    "(this.#byName.get(key) ?? holder) !== holder",
+    "false",
+  ]),
+  mutant("a closing channel keeps the memory of its transaction", ["protocols/amqp/listener/channel/publishing.js", "this.#transaction?.discard();", ""]),
+];

@@ -1,0 +1,21 @@
+/** The parser of MQTT's packets. */
+import { QuireError } from "../../../../src/base/errors.js";
+import { MqttRefusal } from "../../../../src/protocols/mqtt/listener/reason-codes.js";
+import type { Target } from "../../../fuzz/target.js";
+import { conversation, readAll } from "../listener/codec/client-packets.js";
+
+function target(name: string, valid: readonly Buffer[], before: readonly Buffer[]): Target {
+  function parse(bytes: Buffer): unknown {
+    try {
+      return readAll(Buffer.concat([...before, bytes]), 1_000);
+    } catch (thrown) {
+      throw thrown instanceof MqttRefusal ? new QuireError("INVALID_FIELD", thrown.message) : thrown;
+    }
+  }
+  return { name, valid: () => valid, parse, refusals: ["INVALID_FIELD"] };
+}
+
+export const mqttTargets: readonly Target[] = ([4, 5] as const).flatMap((version) => {
+  const [connect, others] = [conversation(version).slice(0, 1), conversation(version).slice(1)];
+  return [target(`CONNECT of MQTT level ${version}`, connect, []), target(`packets of MQTT level ${version}`, others, connect)];
+});

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { publishPacket } from "../support/raw-client.js";
+import { Inbox } from "./inbox.js";
+import { MessageLedger } from "./message-ledger.js";
+
+const complain = (invariant: string): never => assert.fail(invariant);
+
+/** `a` and `b` precede the subscription, and `c` and `d` follow it. `w` is the will of an earlier connection. Capitals arrive as retained messages. */
+function afterDeliveries(letters: string): MessageLedger {
+  const ledger = new MessageLedger(complain);
+  const publish = (payload: string): void => {
+    const isWill = payload === "w";
+    ledger.publish({ name: "n", payload, qos: 2, retain: !isWill, connection: isWill ? 1 : 2, isWill }).acknowledgedAt = ledger.now();
+  };
+  for (const payload of "wab") publish(payload);
+  const subscription = ledger.subscribe("device", 2);
+  subscription.grantedAt = ledger.now();
+  for (const payload of "cd") publish(payload);
+  for (const letter of letters) ledger.deliver(subscription, { name: "n", payload: letter.toLowerCase(), qos: 2, retain: letter < "a" });
+  return ledger;
+}
+
+test("the ledger accepts correct deliveries, and names a missing one", () => {
+  assert.deepEqual(afterDeliveries("Bwcd").missing(), []);
+  assert.deepEqual(afterDeliveries("Bc").missing(), ["device lacks d"]);
+});
+
+test("the ledger finds each wrong delivery", () => {
+  const wrong = {
+    x: /its name/,
+    cc: /at most once/,
+    d: /in order/,
+    b: /before SUBSCRIBE/,
+    cw: /a will precedes/,
+    A: /newest/,
+    BB: /message once/,
+    cB: /precede the live/,
+    Cc: /are newer/,
+    W: /the flag/,
+  };
+  for (const [letters, invariant] of Object.entries(wrong)) assert.throws(() => afterDeliveries(letters), invariant);
+});
+
+test("the inbox finds each wrong packet", () => {
+  const publish = (inbox: Inbox, payload: string, messageId: number, dup = true): boolean =>
+    inbox.publish(publishPacket("n", payload, { qos: 2, messageId, dup }), false);
+  const resumed = (): Inbox => {
+    const inbox = new Inbox({ receiveMax: 1, isShared: false }, complain);
+    inbox.connected(false);
+    publish(inbox, "a", 1, false);
+    inbox.answered("pubrec", 1);
+    inbox.connected(true);
+    return inbox;
+  };
+  const [full, released] = [resumed(), resumed()];
+  assert.equal(publish(full, "a", 1), false);
+  released.release(1);
+  assert.throws(() => publish(full, "b", 2), /Receive Maximum/);
+  assert.throws(() => publish(released, "a", 1), /follows its PUBREL/);
+  assert.throws(() => publish(resumed(), "a", 2), /same packet id/);
+  assert.throws(() => publish(resumed(), "b", 1), /keeps its message/);
+  assert.throws(() => publish(resumed(), "a", 1, false), /with DUP/);
+  assert.throws(() => resumed().release(2), /follows PUBREC/);
+});

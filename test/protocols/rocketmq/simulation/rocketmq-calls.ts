@@ -1,0 +1,94 @@
+import { Metadata } from "@grpc/grpc-js";
+import { Code, type Init, type Message, messagingService, type Proto, type Status } from "../../../../src/protocols/rocketmq/listener/messages.js";
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
+import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
+import { callUnary, openBidi, openServerStream } from "../../../../src/wire/call.js";
+import type { UnaryMethod } from "../../../../src/wire/method.js";
+import type { Channel } from "../../../../src/wire/transport.js";
+import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
+import type { Complain } from "../../mqtt/simulation/message-ledger.js";
+
+interface CallsOptions {
+  readonly process: SimProcess;
+  readonly random: RandomStream;
+  /** One for each broker. */
+  readonly channels: readonly Channel[];
+  readonly complain: Complain;
+}
+
+/** The default of the official clients, and a time within which the broker gives up first. */
+const CALL_MS = [3_000, 8_000];
+const RECONNECT_MS = 500;
+/** Besides these, faults explain only the codes of server errors. */
+const USUAL_CODES: readonly number[] = [Code.OK, Code.MESSAGE_NOT_FOUND, Code.TOO_MANY_REQUESTS];
+
+/** The calls of one client process. Each goes to any broker, like behind a load balancer. */
+export class RocketmqCalls {
+  readonly #options: CallsOptions;
+  readonly #metadata = new Metadata();
+
+  constructor(options: CallsOptions) {
+    this.#options = options;
+    this.#metadata.set("x-mq-client-id", `${options.process.machine.name}@${options.process.pid}`);
+  }
+
+  /** Returns undefined without an answer. @param expected the refusals that the request may deserve */
+  async unary<Request, Response extends { readonly status: Status | null }>(
+    method: UnaryMethod<Request, Response>,
+    request: Init<Request>,
+    ...expected: readonly number[]
+  ): Promise<Response | undefined> {
+    const response = await callUnary(this.#channel(), method, request, this.#limits(0)).catch(ignoreRefusal);
+    if (response !== undefined) this.#check(method.path, response.status, expected);
+    return response;
+  }
+
+  /** Returns undefined if the call fails. */
+  receive(request: Init<Proto<"ReceiveMessageRequest">>, waitMs: number): Promise<Message[] | undefined> {
+    const method = messagingService.ReceiveMessage;
+    const stream = openServerStream(this.#channel(), method, request, this.#limits(waitMs));
+    const messages: Message[] = [];
+    let code: number | undefined;
+    stream.on("data", (response: Proto<"ReceiveMessageResponse">) => {
+      if (response.content === "message") messages.push(response.message);
+      if (response.content !== "status") return;
+      code = response.status.code;
+      this.#check(method.path, response.status, []);
+    });
+    return new Promise((resolve) => {
+      stream.on("error", () => resolve(undefined));
+      stream.on("end", () => resolve(code === Code.OK || code === Code.MESSAGE_NOT_FOUND ? messages : undefined));
+    });
+  }
+
+  /** Keeps a telemetry stream open for the life of the process. */
+  announce(settings: Init<Proto<"Settings">>, onCommand: (command: Proto<"TelemetryCommand">) => void): void {
+    const stream = openBidi(this.#channel(), messagingService.Telemetry, { metadata: this.#metadata });
+    stream.on("data", (command: Proto<"TelemetryCommand">) => {
+      if ((command.status?.code ?? Code.OK) === Code.OK) onCommand(command);
+      else stream.cancel();
+    });
+    // The event `status` follows every error.
+    stream.on("error", () => {});
+    stream.on("status", () => this.#options.process.clock.after(RECONNECT_MS, () => this.announce(settings, onCommand)));
+    stream.write({ command: "settings", settings });
+  }
+
+  #channel(): Channel {
+    return this.#options.random.pick(this.#options.channels) as Channel;
+  }
+
+  #limits(waitMs: number) {
+    const nowMs = this.#options.process.clock.wallMs();
+    this.#metadata.set("x-mq-date-time", new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, ""));
+    return { metadata: this.#metadata, deadline: nowMs + waitMs + (this.#options.random.pick(CALL_MS) ?? 0) };
+  }
+
+  #check(path: string, status: Status | null, expected: readonly number[]): void {
+    const { process, complain } = this.#options;
+    const code = status?.code ?? 0;
+    const describe = (): string => `${path.split("/").at(-1)} gets ${code}: ${status?.message}`;
+    if (code !== Code.OK) process.world.log(process.name, describe);
+    if (code < Code.INTERNAL_ERROR && !USUAL_CODES.includes(code) && !expected.includes(code)) complain("a fault explains each refusal", describe());
+  }
+}

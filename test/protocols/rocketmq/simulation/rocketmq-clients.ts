@@ -1,0 +1,151 @@
+import { DEAD_LETTER_HEADER } from "../../../../src/base/queues/dead-letter-headers.js";
+import { bytes, type ReceivedRecord } from "../../../../src/client/index.js";
+import { RocketmqHeader } from "../../../../src/protocols/rocketmq/listener/headers.js";
+import { deadLetterTopicOf, groupOf } from "../../../../src/protocols/rocketmq/listener/names.js";
+import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
+import { Violation } from "../../../simulation/checkers/violation.js";
+import type { World } from "../../../simulation/kernel/world.js";
+import { moveLeader } from "../../../simulation/run/move-leader.js";
+import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
+import type { SimBroker } from "../../../simulation/run/sim-broker.js";
+import { type ClientLife, SimClient, type SocketLife, timingOptions } from "../../../simulation/run/sim-client.js";
+import { stateComparer } from "../../../simulation/run/state-comparer.js";
+import type { Complain } from "../../mqtt/simulation/message-ledger.js";
+import { leftovers, stateOf } from "./broker-states.js";
+import { RocketmqCalls } from "./rocketmq-calls.js";
+import { consume } from "./rocketmq-consumer.js";
+import { RocketmqLedger } from "./rocketmq-ledger.js";
+import { RETRY_MS, type RocketmqLife, type RocketmqRun } from "./rocketmq-life.js";
+import { LETTERS, type RocketmqGroup, type RocketmqPlan, TOPIC } from "./rocketmq-plan.js";
+import { produce } from "./rocketmq-producer.js";
+
+interface RocketmqClientsOptions {
+  readonly world: World;
+  readonly network: SimNetwork;
+  readonly plan: RocketmqPlan;
+  readonly brokers: readonly SimBroker[];
+  readonly onViolation: (violation: Violation) => void;
+}
+
+const PRODUCERS = ["producer1", "producer2"];
+/** Correct clocks differ from the true time by up to 50 ms. */
+const SLACK_MS = 60;
+const COMPARE_MS = 500;
+const CHANNEL = { "grpc.max_reconnect_backoff_ms": 2_000, "grpc.keepalive_time_ms": 10_000, "grpc.keepalive_timeout_ms": 3_000 };
+
+const resourceOf = ({ name }: RocketmqGroup) => ({ name, resourceNamespace: "" });
+
+/** Two producers, two consumers for each group, and a Quire client that prepares the groups and reads the log and the dead letters. */
+export class RocketmqClients {
+  readonly clients: readonly SimClient[];
+  readonly ledger: RocketmqLedger;
+  /** Whether the prepared groups exist. */
+  isReady = false;
+  readonly #options: RocketmqClientsOptions;
+  readonly #run: RocketmqRun;
+  readonly #compare: () => void;
+  /** The topics that the auditor is asked to read. */
+  readonly #unread = new Set<string>();
+
+  constructor(options: RocketmqClientsOptions) {
+    this.#options = options;
+    const { world, network, brokers, plan } = options;
+    const slackMs = plan.isTimeCertain ? SLACK_MS : Number.POSITIVE_INFINITY;
+    this.ledger = new RocketmqLedger({ groups: plan.groups, now: () => world.nowMs, slackMs, complain: this.#complain });
+    this.#run = { plan, ledger: this.ledger, phase: "faults", sending: new Set(PRODUCERS), awaitsSlowHandler: plan.hasSlowHandler };
+    this.#compare = stateComparer(brokers, stateOf, (text) => this.#complain("all replicas have the same leases and half messages", text));
+    const addresses = brokers.map(({ address }) => address);
+    this.clients = [
+      new SimClient({ world, network, name: "auditor", brokers: addresses, connect: timingOptions(1, 30_000), work: (life) => this.#audit(life) }),
+      ...PRODUCERS.map((name) => this.#clientOf(name, (life) => produce(life, name))),
+      ...plan.groups.flatMap((group) => [1, 2].map((number) => this.#clientOf(`${group.name}${number}`, (life) => consume(life, group)))),
+    ];
+  }
+
+  faultsEnded(): void {
+    this.#run.phase = "calm";
+    for (const client of this.clients) client.start();
+  }
+
+  /** The caller waits for each goal before it takes the next one. The last messages make a run fail in which nothing works. */
+  *goals(): Generator<readonly [claim: string, obstacles: () => string[]]> {
+    const { brokers, plan } = this.#options;
+    const { sending } = this.#run;
+    yield ["every call is answered", () => [...sending]];
+    this.#run.phase = "last";
+    for (const name of PRODUCERS) sending.add(name);
+    yield ["messages of all kinds are accepted", () => [...sending]];
+    yield ["no message, lease or half message is left", () => leftovers(brokers, plan)];
+    this.#unread.add(TOPIC);
+    for (const group of plan.groups) this.#unread.add(group.isPrepared ? LETTERS : deadLetterTopicOf(resourceOf(group)));
+    yield ["the log and the dead letters can be read", () => [...this.#unread]];
+    this.ledger.checkAtEnd();
+    this.#compare();
+  }
+
+  /** A report clips long lines, so each further line of `text` becomes evidence. */
+  readonly #complain: Complain = (invariant, text) => {
+    const [actual = "", ...evidence] = text.split("\n");
+    this.#options.onViolation(new Violation({ invariant, subject: "RocketMQ", expected: "no exception", actual, evidence }));
+  };
+
+  #clientOf(name: string, program: (life: RocketmqLife) => Promise<void>): SimClient {
+    const { world, network, brokers } = this.#options;
+    const random = world.random(`client ${name}`);
+    const fail = (error: unknown): void => world.fail(error);
+    const withoutQuire = async (life: SocketLife): Promise<void> => {
+      while (!this.isReady) await life.pause(RETRY_MS);
+      const { dial } = network.portsOf(life.process);
+      const channels = brokers.map(({ machine }) => dial(`${machine.name}:8081`, CHANNEL));
+      const calls = new RocketmqCalls({ process: life.process, random, channels, complain: this.#complain });
+      await program({ ...life, run: this.#run, calls, random, now: () => world.nowMs, detach: (work) => void work.catch(fail) }).catch(fail);
+    };
+    return new SimClient({ world, network, name, brokers: [], work: { withoutQuire } });
+  }
+
+  async #audit(life: ClientLife): Promise<void> {
+    for (; life.isOn(); await life.pause(COMPARE_MS)) {
+      if (!this.isReady) await this.#prepare(life).catch(ignoreRefusal);
+      this.#compare();
+      for (const topic of this.#unread) await this.#read(life, topic).catch(ignoreRefusal);
+    }
+  }
+
+  async #prepare({ quire }: ClientLife): Promise<void> {
+    await quire.topic(LETTERS).describe();
+    for (const group of this.#options.plan.groups.filter(({ isPrepared }) => isPrepared)) {
+      const retries = { attempts: group.attemptsMax, delayMsMin: 100, delayMsMax: 1_000 };
+      await quire
+        .topic(TOPIC)
+        .queue(groupOf(resourceOf(group)))
+        .create({ from: "earliest", retries, deadLetterTopic: LETTERS, ...(group.isFifo && { order: "key" }) });
+    }
+    this.isReady = true;
+    this.#moveLeaders();
+  }
+
+  async #read({ quire }: ClientLife, topic: string): Promise<void> {
+    // A group without dead letters may have no topic for them.
+    if (this.#options.brokers.some(({ routing }) => routing?.view.topic(topic) !== undefined))
+      for await (const record of quire.topic(topic, { serializer: bytes }).read({ from: "earliest", to: "latest" })) this.#found(record);
+    this.#unread.delete(topic);
+  }
+
+  #found({ value, headers, partition, offset }: ReceivedRecord<Uint8Array>): void {
+    if (headers.some(({ key }) => key === RocketmqHeader.recalls)) return;
+    const origin = (name: string): string | undefined => headers.find(({ key }) => key === DEAD_LETTER_HEADER + name)?.value.toString();
+    const sent = this.ledger.identify(Buffer.from(value).toString(), value);
+    if (sent === undefined) return;
+    this.ledger.logged(sent, `${origin("partition") ?? partition}/${origin("offset") ?? offset}`);
+    const group = this.#options.plan.groups.find((each) => groupOf(resourceOf(each)) === origin("group"));
+    if (group !== undefined) this.ledger.deadLettered(group, sent, Number(origin("attempts")));
+  }
+
+  #moveLeaders(): void {
+    const { world, brokers, plan } = this.#options;
+    if (this.#run.phase !== "faults") return;
+    const random = world.random("rocketmq transfers");
+    moveLeader(brokers, random, { stateOf, onMoved: () => this.ledger.count("moved leaders") });
+    world.after(random.between(0, 2 * plan.transferMs), "fault", () => this.#moveLeaders());
+  }
+}

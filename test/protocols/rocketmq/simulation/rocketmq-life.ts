@@ -1,0 +1,28 @@
+import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
+import type { SocketLife } from "../../../simulation/run/sim-client.js";
+import type { RocketmqCalls } from "./rocketmq-calls.js";
+import type { RocketmqLedger } from "./rocketmq-ledger.js";
+import type { RocketmqPlan } from "./rocketmq-plan.js";
+
+/** What all clients of a run share. */
+export interface RocketmqRun {
+  readonly plan: RocketmqPlan;
+  readonly ledger: RocketmqLedger;
+  /** In the phase "last", each producer sends one more message of every kind. */
+  phase: "faults" | "calm" | "last";
+  /** The producers that have not finished the sends of this phase. */
+  readonly sending: Set<string>;
+  awaitsSlowHandler: boolean;
+}
+
+/** One process of a producer or consumer. */
+export interface RocketmqLife extends SocketLife {
+  readonly run: RocketmqRun;
+  readonly calls: RocketmqCalls;
+  readonly random: RandomStream;
+  readonly now: () => number;
+  /** Lets work go on in the background. Its failure fails the run. */
+  readonly detach: (work: Promise<unknown>) => void;
+}
+
+export const RETRY_MS = 200;

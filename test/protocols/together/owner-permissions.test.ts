@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createMethodTable } from "../../../src/api/method-table.js";
+import type { AccessRule } from "../../../src/base/access/access.js";
+import { checkPermissions } from "../../../src/base/access/check-permissions.js";
+import { ownCall } from "../../../src/base/call-context.js";
+import { offset } from "../../../src/base/ids.js";
+import { changeMqtt } from "../../../src/protocols/mqtt/state/mappings/mqtt-admin.js";
+import { deleteTopic, trim, updateTopic } from "../../../src/server/routing/topics.js";
+import { UserPermissions } from "../../../src/server/security/user-permissions.js";
+import { Scenario } from "../../simulation/scenarios/scenario.js";
+import { FakeAccess } from "../../support/fake-access.js";
+import { ScenarioQueue } from "../amqp/scenarios/stored-queue-support.js";
+
+/** A user who may do everything with topics and groups. */
+function userWith(...more: Pick<AccessRule, "resource" | "deny">[]) {
+  const access = new FakeAccess();
+  const rules = [{ resource: "topic", deny: false } as const, { resource: "group", deny: false } as const, ...more];
+  const add = rules.map((rule): AccessRule => ({ ...rule, principal: "user:ada", operation: "all", name: rule.resource === "cluster" ? "" : "*" }));
+  access.apply({ kind: "change-rules", add, remove: [] });
+  const call = ownCall(() => 10_000);
+  return { ...call, permissions: new UserPermissions({ access, caller: { principal: "ada", address: "" }, call, denied() {} }) };
+}
+
+test("a general call that deletes messages needs the permission of the owner's call, and a denial also stops workers", () =>
+  Scenario.run(async (scenario, { quire }) => {
+    await ScenarioQueue.declare(scenario, "q");
+    await ScenarioQueue.declare(scenario, "log", { "x-queue-type": "stream" });
+    await quire.topic("mqtt").create();
+    const routing = scenario.controller?.routing ?? assert.fail();
+    const { topicId = "" } = routing.view.topic("mqtt") ?? {};
+    await changeMqtt(routing, { kind: "start-mqtt", added: [{ topic: "mqtt", topicId, firstOffsets: [] }] });
+    const [plain, denied] = [userWith(), userWith({ resource: "queue", deny: true })];
+    const owner = userWith({ resource: "queue", deny: false }, { resource: "cluster", deny: false });
+    type User = typeof plain;
+    const ask = async (method: string, { permissions, caller }: User): Promise<void> => {
+      const row = createMethodTable().get(`/quire.v1.QueueService/${method}`);
+      assert.ok(row !== undefined && "needs" in row);
+      checkPermissions(permissions, row.needs({ topic: "q", group: "amqp", settings: { paused: true } } as never, routing, caller));
+    };
+
+    for (const method of ["Take", "CancelJob", "RescheduleJob", "ResolveDeadLetters", "ConfigureQueue"]) {
+      await assert.rejects(ask(method, denied), { reason: "PERMISSION_DENIED", message: /serves the AMQP queue 'q'/ });
+      await ask(method, plain);
+    }
+    await updateTopic(routing, "log", { settings: { retentionMs: 0 } }, denied);
+    const calls: [(user: User) => Promise<unknown>, RegExp][] = [
+      [(user) => ask("DrainQueue", user), /quire amqp queue purge q/],
+      [(user) => trim(routing, { topic: "q", partition: 0 }, offset(0), user), /quire amqp queue purge q/],
+      [(user) => trim(routing, { topic: "log", partition: 0 }, offset(0), user), /quire amqp queue delete log/],
+      [(user) => updateTopic(routing, "log", { settings: { retentionMs: 60_000 } }, user), /quire amqp queue delete log/],
+      [(user) => deleteTopic(routing, "q", user), /quire amqp queue delete q/],
+      [(user) => deleteTopic(routing, "mqtt", user), /quire mqtt/],
+    ];
+    for (const [call, message] of calls) {
+      await assert.rejects(call(plain), { reason: "PERMISSION_DENIED", message });
+      await call(owner);
+    }
+  }));

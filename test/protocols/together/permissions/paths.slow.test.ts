@@ -1,0 +1,79 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { QuireError } from "../../../../src/base/errors.js";
+import { Closed as AmqpClosed } from "../../amqp/support/raw-client.js";
+import { Closed as MqttClosed } from "../../mqtt/support/raw-client.js";
+import { type Path, paths } from "./paths.js";
+import { startStage } from "./stage.js";
+
+async function unlessRefused<Result>(act: () => Result): Promise<Awaited<Result> | undefined> {
+  try {
+    return await act();
+  } catch (error) {
+    if (error instanceof MqttClosed || (error instanceof AmqpClosed && error.replyCode === 403)) return undefined;
+    if (error instanceof QuireError && error.reason === "PERMISSION_DENIED") return undefined;
+    throw error;
+  }
+}
+
+const rulesOf = ({ needs, setUp = [] }: Path): string[] => [...needs, ...setUp];
+
+async function arrives(path: Path, ...denials: string[]): Promise<boolean> {
+  await using stage = await startStage([...rulesOf(path), ...denials]);
+  const outcome = await unlessRefused(async () => {
+    const { send, arrived } = await path.open(stage);
+    await send?.();
+    await stage.settle();
+    return await arrived();
+  });
+  return outcome === true;
+}
+
+async function checkWithdrawal(path: Path, rule: string, how: "denied" | "removed"): Promise<void> {
+  await using stage = await startStage(rulesOf(path));
+  const { shop, settle, suspended } = stage;
+  const what = `${rule} is ${how} later`;
+  const { send, arrived } = await path.open(stage);
+  await (how === "denied" ? shop.addRules(`deny ${rule}`) : shop.removeRules(rule));
+  const answer = await unlessRefused(() => send?.());
+  await settle();
+  assert.notEqual(await unlessRefused(arrived), true, what);
+  if (path.route === undefined) return;
+
+  assert.match((await suspended()).join(), /its author shop may not/, what);
+  await (how === "denied" ? shop.removeRules(`deny ${rule}`) : shop.addRules(rule));
+  if (path.route === "nacks") {
+    assert.equal(answer, false, what);
+    await send?.();
+  }
+  await settle();
+  assert.deepEqual([await arrived(), await suspended()], [true, []], `${what}, and restored`);
+}
+
+async function checkWaiver(path: Path, rule: string, how: "denied" | "removed"): Promise<void> {
+  await using stage = await startStage(rulesOf(path), 1, { "auth.strictRules": false });
+  const { send, arrived } = await path.open(stage);
+  await (how === "denied" ? stage.shop.addRules(`deny ${rule}`) : stage.shop.removeRules(rule));
+  await unlessRefused(() => send?.());
+  await stage.settle();
+  assert.equal(await arrived(), how === "removed", `${rule} is ${how} without auth.strictRules`);
+}
+
+for (const [name, path] of Object.entries(paths)) {
+  test(`${name} works only while its user has the permissions`, async () => {
+    assert.equal(await arrives(path), true, "all is allowed");
+    for (const rule of [...path.needs, ...(path.implied ?? [])]) {
+      assert.equal(await arrives(path, `deny ${rule}`), false, `${rule} is denied`);
+      await checkWithdrawal(path, rule, path.needs.includes(rule) ? "removed" : "denied");
+    }
+    const waivable = path.waivable ?? (path.route && path.needs[0]);
+    if (waivable !== undefined) for (const how of ["removed", "denied"] as const) await checkWaiver(path, waivable, how);
+  });
+}
+
+test("the manual lists the same paths", () => {
+  const table = /^\| Path \|.*?\n\n/ms.exec(readFileSync("docs/security.md", "utf8"))?.[0] ?? "";
+  const listed = [...table.matchAll(/^\| (.+?) \|/gm)].slice(2).map(([, name]) => name);
+  assert.deepEqual(listed, [...new Set(Object.keys(paths).map((name) => name.split(":")[0]))]);
+});
