@@ -2,3 +2,6 @@
 export type * from "../protocols/amqp/client/public-types.js";
 export type * from "../protocols/mqtt/client/public-types.js";
 export type * from "../protocols/rocketmq/client/public-types.js";
+
+// biome-ignore lint/complexity/noUselessEmptyExport: without any protocol, this file must remain a module.
+export {};
