@@ -1,6 +1,6 @@
 /** Creates the response to an `Append`, with one result for each record or for each partition. */
 import { QuireError } from "../base/errors.js";
-import type { WrittenRecords } from "../server/routing/append.js";
+import type { WrittenRecords } from "../server/routing/plain-record.js";
 import type { AppendedPartMessage, AppendedRecordMessage, AppendResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";

@@ -6,6 +6,7 @@ import type { OfferedBatch } from "../core/broker/data-plane-port.js";
 import { answerOf } from "../server/listener/grpc/answer-of.js";
 import * as routing from "../server/routing/append.js";
 import { checkRecords, encodeBatches, sizeLimitsFor } from "../server/routing/encode-batch.js";
+import type { PartitionAppend, PartitionRecords } from "../server/routing/plain-record.js";
 import { producerIdRefusal } from "../server/security/producer-id-refusal.js";
 import type { AppendRecordMessage, AppendRequest, AppendResponse } from "../wire/generated/messages.js";
 import type { Init } from "../wire/messages/messages.js";
@@ -37,7 +38,7 @@ export async function append(edge: Edge, request: AppendRequest, context: CallCo
   const receivedMs = clock.monotonicMs();
   const answered = await Promise.all(
     parts.map(async ({ partition, positions }, i): Promise<AnsweredPart> => {
-      const outcome = await routing.append(edge, appends[i] as routing.PartitionAppend, context).catch((thrown: unknown) => answerOf(thrown, edge));
+      const outcome = await routing.append(edge, appends[i] as PartitionAppend, context).catch((thrown: unknown) => answerOf(thrown, edge));
       if (!(outcome instanceof QuireError)) metrics.produceSeconds.record((clock.monotonicMs() - receivedMs) / 1_000);
       return { partition, positions, outcome };
     }),
@@ -53,11 +54,7 @@ export async function append(edge: Edge, request: AppendRequest, context: CallCo
   return parsed.isTransactional && !(outcome instanceof QuireError) ? { ...answer, participant: outcome?.participant } : answer;
 }
 
-function appendsOf(
-  edge: Edge,
-  { topic, topicId, acks, producer, isTransactional }: ParsedAppend,
-  parts: readonly routing.PartitionRecords[],
-): routing.PartitionAppend[] {
+function appendsOf(edge: Edge, { topic, topicId, acks, producer, isTransactional }: ParsedAppend, parts: readonly PartitionRecords[]): PartitionAppend[] {
   const batches = encodeBatches(parts, edge.time.now().latestMs, sizeLimitsFor(edge, topic));
   return parts.map(({ partition, records }, at) => ({
     topic,

@@ -3,7 +3,9 @@ import { topicSubscription } from "../base/connections/subscription-log.js";
 import { limits, MIB } from "../base/limits.js";
 import type { FetchRequest as LocalFetchRequest } from "../core/broker/data-plane-port.js";
 import * as routing from "../server/routing/fetch.js";
-import { listOffsets as listEach, type OffsetQuery } from "../server/routing/list-offsets.js";
+import { batchesForClient } from "../server/routing/fetched-batch.js";
+import { listOffsets as listEach } from "../server/routing/list-offsets.js";
+import type { OffsetQuery } from "../server/routing/request-types.js";
 import type { ListOffsetsRequest, ListOffsetsResponse } from "../wire/generated/messages.js";
 import type { FetchRequest, FetchResponse, Init } from "../wire/messages/messages.js";
 import { type Edge, leaderMessage } from "./edge.js";
@@ -21,7 +23,7 @@ export async function fetch(edge: Edge, request: FetchRequest, context: CallCont
   const parsed = parseFetch(request, edge.view.featureLevel);
   context.subscriptions?.touch(topicSubscription(parsed.topic));
   const { batches, readableOffset, logStartOffset, nextOffset, leader } = await routing.fetch(edge, parsed, context);
-  const sent = context.forwarded ? batches : routing.batchesForClient(batches);
+  const sent = context.forwarded ? batches : batchesForClient(batches);
   const response = { batches: sent, highWatermark: readableOffset, logStartOffset, nextOffset, leader: leaderMessage(edge.view, leader, request) };
   return parsed.filter === undefined ? response : { ...response, isFiltered: true };
 }

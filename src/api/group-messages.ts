@@ -4,15 +4,8 @@ import { normalFilter } from "../base/filters/filter.js";
 import { nodeId } from "../base/ids.js";
 import { kafkaGroupLimits, MIB } from "../base/limits.js";
 import type { AssignmentStrategy } from "../core/cluster/group-info.js";
-import {
-  type DescribedPartition,
-  firstPlace,
-  type GroupDescription,
-  type GroupPlace,
-  type GroupState,
-  type GroupSummary,
-  lastPlace,
-} from "../server/routing/describe-group.js";
+import { firstPlace, lastPlace } from "../server/routing/describe-group.js";
+import type { DescribedPartition, GroupDescription, GroupPlace, GroupState, GroupSummary } from "../server/routing/group-description.js";
 import type { DescribeGroupResponse, GroupPartitionMessage, GroupSummaryMessage } from "../wire/generated/messages.js";
 import { AssignmentStrategyCode, GroupStateCode } from "../wire/messages/group-messages.js";
 import type { Init } from "../wire/messages/messages.js";

@@ -1,7 +1,7 @@
 import type { CallContext } from "../base/call-context.js";
 import { QuireError } from "../base/errors.js";
-import type { GroupDescription, GroupPlace, GroupSummary } from "../server/routing/describe-group.js";
-import type { GroupSelection } from "../server/routing/list-groups.js";
+import type { GroupDescription, GroupPlace, GroupSummary } from "../server/routing/group-description.js";
+import type { GroupSelection } from "../server/routing/request-types.js";
 import type { OffsetReset, ResetResult } from "../server/routing/reset-offsets.js";
 
 /** Answers the calls of GroupService that ask for Kafka groups. */

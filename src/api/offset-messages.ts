@@ -5,8 +5,7 @@ import { nodeId, offset, term } from "../base/ids.js";
 import type { Position } from "../core/broker/data-plane-port.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../core/broker/group-offsets/group-offsets-port.js";
 import type { PartitionLeader, TopicPartition } from "../core/cluster/view.js";
-import type { CommitResult, GroupOffset } from "../server/routing/group-offsets.js";
-import type { ListedOffset } from "../server/routing/list-offsets.js";
+import type { CommitResult, GroupOffset, ListedOffset } from "../server/routing/request-types.js";
 import type {
   CommitAnswerMessage,
   CommitOffsetsRequest,

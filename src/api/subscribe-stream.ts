@@ -7,7 +7,7 @@ import { KIB, limits, MIB } from "../base/limits.js";
 import { endOffsetOf } from "../base/records/frame.js";
 import type { FetchResult, Position, ReadTarget } from "../core/broker/data-plane-port.js";
 import type { BidiHandler, BidiStream } from "../server/listener/grpc/server-stream.js";
-import { batchesForBroker, fetchedBatch } from "../server/routing/fetch.js";
+import { batchesForBroker, fetchedBatch } from "../server/routing/fetched-batch.js";
 import type { Init, RecordBatch, SubscribeAdd, SubscribeGrant, SubscribeRequest, SubscribeResponse } from "../wire/messages/messages.js";
 import { toStatus } from "../wire/status.js";
 import { type Edge, leaderAfter, leaderOf, partRefused, selfAsLeader } from "./edge.js";

@@ -4,7 +4,7 @@ import { QuireError } from "../base/errors.js";
 import { nodeId, term } from "../base/ids.js";
 import { compactionOf } from "../base/topics/cleanup.js";
 import type { TopicChange, TopicRequest, TopicSettings } from "../core/cluster/view.js";
-import type { TopicDescription } from "../server/routing/topics.js";
+import type { TopicDescription } from "../server/routing/request-types.js";
 import type { CreateTopicRequest, TopicMessage, TopicSettingsMessage, UpdateTopicRequest } from "../wire/generated/messages.js";
 import { cleanupFrom, cleanupNumber, FlushMode, timestampTypeFrom, timestampTypeNumber } from "../wire/messages/admin-messages.js";
 import type { Init } from "../wire/messages/messages.js";

@@ -53,3 +53,30 @@ test("a cycle through the root is found, unless it is closed by an import of typ
   assert.deepEqual(importsInCycles(sources("")), ["top.ts imports a/a.js", "a/a.ts imports b/b.js", "b/b.ts imports low.js"]);
   assert.deepEqual(importsInCycles(sources("type ")), []);
 });
+
+/** Returns the largest set of files that all reach each other through imports, including imports of types and `import()`. */
+function largestCircle(sources: ReadonlyMap<string, string>): string[] {
+  const targetsOf = (file: string, code: string): string[] =>
+    [...code.matchAll(/(?:\bfrom |\bimport\()"(\.[^"]+)\.js"/g)].map(([, path = ""]) => `${posix.join(posix.dirname(file), path)}.ts`);
+  const imports = new Map([...sources].map(([file, code]) => [file, targetsOf(file, code)]));
+  const reached = new Map(
+    [...imports].map(([file, targets]) => {
+      const files = new Set(targets);
+      for (const each of files) for (const target of imports.get(each) ?? []) files.add(target);
+      return [file, files];
+    }),
+  );
+  const circles = [...reached].map(([file, files]) => [...files].filter((other) => reached.get(other)?.has(file)));
+  return circles.reduce((largest, circle) => (circle.length > largest.length ? circle : largest), []);
+}
+
+test("no circle of imports in the broker has more than 20 files, types included", () => {
+  const sources = new Map([...sourcesIn("src")].filter(([file]) => !/^(client|cli|console)\/|\/(client|web|generated)\//.test(file)));
+  const circle = largestCircle(sources);
+  assert.ok(circle.length <= 20, `move the shared types of these files to a file of their own, or give one of them an interface:\n${circle.join("\n")}`);
+});
+
+test("a circle that an import of types closes is found, without the files that only use it", () => {
+  const sources = { "a.ts": 'import { b } from "./x/b.js";', "x/b.ts": 'import type { A } from "../a.js";', "c.ts": 'import { a } from "./a.js";' };
+  assert.deepEqual(largestCircle(new Map(Object.entries(sources))).sort(), ["a.ts", "x/b.ts"]);
+});

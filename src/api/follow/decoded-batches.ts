@@ -3,7 +3,7 @@ import { KIB, MIB } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { ConversionCache } from "../../base/records/conversion-cache.js";
 import { Compression } from "../../base/records/record-batch.js";
-import type { FetchedBatch } from "../../server/routing/fetch.js";
+import type { FetchedBatch } from "../../server/routing/fetched-batch.js";
 import { type EncodedRecords, FollowedRecordsEncoder } from "../../wire/codecs/follow-codec.js";
 import { uncompressBatch } from "../../wire/compression/uncompress-batch.js";
 

@@ -4,7 +4,7 @@ import { onAbort } from "../../base/on-abort.js";
 import type { Timer } from "../../base/ports.js";
 import { mayHaveLargeRecords } from "../../base/topics/size-limits.js";
 import type { ServerStream, StreamHandler } from "../../server/listener/grpc/server-stream.js";
-import type { FetchedBatch } from "../../server/routing/fetch.js";
+import type { FetchedBatch } from "../../server/routing/fetched-batch.js";
 import type { FollowedBatches } from "../../server/routing/streams/follow/feed-reader.js";
 import { followTopic } from "../../server/routing/streams/follow.js";
 import type { FollowRequest } from "../../wire/generated/messages.js";

@@ -7,7 +7,7 @@ import { Acks } from "../../base/records/record-batch.js";
 import { isLarge } from "../../base/topics/size-limits.js";
 import type { ProduceRequest as LocalProduceRequest } from "../../core/broker/data-plane-port.js";
 import type { BrokerInfo } from "../../core/cluster/view.js";
-import type { WrittenRecords } from "../../server/routing/append.js";
+import type { WrittenRecords } from "../../server/routing/plain-record.js";
 import type { WriteRelay } from "../../server/routing/streams/write/write-relay.js";
 import type { BrokerStream, BrokerStreams } from "../../wire/broker-streams.js";
 import type { Init, ProduceBatch, ProduceRequest, ProduceResult } from "../../wire/messages/messages.js";

@@ -1,5 +1,5 @@
 import type { FlowLink, FlowRelative } from "../../base/queues/flow-link.js";
-import type { PartitionRecords } from "../../server/routing/append.js";
+import type { PartitionRecords } from "../../server/routing/plain-record.js";
 import { refuseField } from "../validate.js";
 
 interface PlacedJob {

@@ -1,8 +1,9 @@
 import type { CallContext } from "../../base/call-context.js";
 import { QuireError } from "../../base/errors.js";
 import { queueLimits, transactionLimits } from "../../base/limits.js";
-import { type PartitionAppend, type PartitionRecords, type PlainRecord, partitionRecords, type WrittenRecords } from "../../server/routing/append.js";
+import { partitionRecords } from "../../server/routing/append.js";
 import { checkRecords, encodeBatch, sizeLimitsFor } from "../../server/routing/encode-batch.js";
+import type { PartitionAppend, PartitionRecords, PlainRecord, WrittenRecords } from "../../server/routing/plain-record.js";
 import { findTopic } from "../../server/routing/topics.js";
 import type { WholeTransactions } from "../../server/routing/transactions/whole-transactions.js";
 import type { TransactRequest, TransactResponse } from "../../wire/generated/messages.js";

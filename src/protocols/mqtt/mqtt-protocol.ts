@@ -31,9 +31,9 @@ export const mqttProtocol: Protocol = {
   },
 };
 
-function createMqttRouting({ routing: core, config, leaderServices, records, replicas, logger }: Host): MqttRouting {
+function createMqttRouting({ routing: core, config, leaderServices, records, replicas, logger }: Host): MqttRouting<MqttParts> {
   const { strictMessages, emojiNames } = mqttConfig(config);
-  const routing: MqttRouting = {
+  const routing: MqttRouting<MqttParts> = {
     ...core,
     get mqtt() {
       return mqtt;
@@ -52,7 +52,7 @@ function createMqttRouting({ routing: core, config, leaderServices, records, rep
   return routing;
 }
 
-async function listen({ config }: Host, { mqtt, clock, random }: MqttRouting, { port, sockets }: ListenerParts): Promise<Listener> {
+async function listen({ config }: Host, { mqtt, clock, random }: MqttRouting<MqttParts>, { port, sockets }: ListenerParts): Promise<Listener> {
   const { mqttListener } = await import("./listener/mqtt-listener.js");
   const settings = mqttConfig(config);
   const hosts = [port.advertise, config.advertise, ...config.http.hosts].map(hostNameOf);

@@ -1,44 +1,11 @@
 import { partitionOfKey } from "../../base/algorithms/murmur2.js";
 import type { CallContext } from "../../base/call-context.js";
 import { QUEUES_LEVEL } from "../../base/feature-level.js";
-import { type BatchJob, hasJobFeatures, type JobOptions } from "../../base/queues/job-options.js";
-import type { AcksName } from "../../base/records/record-batch.js";
+import { hasJobFeatures } from "../../base/queues/job-options.js";
 import { checkJobFeaturesEnabled, metadataNotRead, queuesNotEnabled } from "../../base/refusals.js";
-import type { OfferedBatch, ProduceResult } from "../../core/broker/data-plane-port.js";
-import type { TopicPartition } from "../../core/cluster/view.js";
+import { jobsOf, type PartitionAppend, type PartitionRecords, type PlainRecord, type WrittenRecords } from "./plain-record.js";
 import type { RemoteBroker } from "./remote-broker.js";
 import type { Routing } from "./routing.js";
-
-/** A record before it is encoded into a batch. */
-export interface PlainRecord {
-  readonly key?: Buffer;
-  readonly value?: Buffer;
-  readonly headers: readonly { readonly key: string; readonly value: Buffer }[];
-  /** In milliseconds since 1970. If absent, the record gets the time of the append. */
-  readonly timestampMs?: number;
-  readonly job?: JobOptions | null;
-}
-
-/** The records of one request that go to the same partition. */
-export interface PartitionRecords {
-  readonly partition: number;
-  /** The positions of the records in the request. */
-  readonly positions: readonly number[];
-  readonly records: readonly PlainRecord[];
-}
-
-export interface PartitionAppend extends TopicPartition {
-  /** See `ProduceRequest`. Default: the id in this broker's view at each attempt. */
-  readonly topicId?: string | undefined;
-  readonly acks: AcksName;
-  readonly batch: OfferedBatch;
-  /** The records of `batch` before they were encoded. A forwarded request contains them instead of the batch. */
-  readonly records: readonly PlainRecord[];
-  readonly isTransactional?: boolean;
-}
-
-/** The offset of the first record, and the number of replicas that are known to have the records on disk. With `acks=none`, these are -1 and 0. */
-export type WrittenRecords = Pick<ProduceResult, "baseOffset" | "replicasOnDisk" | "duplicates" | "participant">;
 
 /**
  * Distributes records over the partitions of a topic by their keys or, without one, by their job ids. All other records go to one random partition.
@@ -87,9 +54,6 @@ function randomPartition({ view, random }: Routing, topic: string, partitions: n
   }
   return start;
 }
-
-export const jobsOf = (records: readonly PlainRecord[]): BatchJob[] =>
-  records.flatMap(({ job }, position) => (job == null ? [] : [{ position, options: job }]));
 
 /** Writes a batch through the leader of its partition. */
 export async function append(routing: Routing, request: PartitionAppend, context: CallContext): Promise<WrittenRecords> {

@@ -5,25 +5,8 @@ import { TRANSACTIONS_LEVEL } from "../../base/feature-level.js";
 import type { NodeId } from "../../base/ids.js";
 import type { ClusterView } from "../../core/cluster/view.js";
 import { awaitGroups, awaitView } from "./await-view.js";
+import type { ViewVersions } from "./request-types.js";
 import type { Routing } from "./routing.js";
-
-/** The lowest versions that a cluster view must have. */
-export interface ViewVersions {
-  /** See `IdentityView.version`. */
-  readonly accessVersion: number;
-  /** See `GroupsView.newestGeneration`. */
-  readonly generation: number;
-  readonly featureLevel: number;
-  /** See `AmqpView.version`. */
-  readonly amqpVersion: number;
-  /** See `MappingTable.version`. */
-  readonly mqttVersion: number;
-  /** Empty if no topic matters. */
-  readonly topic: string;
-  readonly topicId: string;
-  /** 0 if the topic with this id is deleted. */
-  readonly topicVersion: number;
-}
 
 const ANY: ViewVersions = { accessVersion: 0, generation: 0, featureLevel: 0, amqpVersion: 0, mqttVersion: 0, topic: "", topicId: "", topicVersion: 0 };
 

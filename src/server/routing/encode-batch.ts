@@ -7,7 +7,7 @@ import { walkRecords } from "../../base/records/records-walk.js";
 import { LARGE_RECORD_REMEDY, LARGEST_SIZES, type SizeLimits, sizeLimitsOf } from "../../base/topics/size-limits.js";
 import type { ClusterView } from "../../core/cluster/view.js";
 import { RecordsEncoder } from "../../wire/codecs/records-codec.js";
-import type { PartitionRecords, PlainRecord } from "./append.js";
+import type { PartitionRecords, PlainRecord } from "./plain-record.js";
 
 export interface PlainBatch extends RecordBatchHeader {
   readonly body: Buffer;

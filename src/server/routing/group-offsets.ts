@@ -1,22 +1,9 @@
 import type { CallContext } from "../../base/call-context.js";
 import type { QuireError } from "../../base/errors.js";
-import type { Offset } from "../../base/ids.js";
 import { limits } from "../../base/limits.js";
-import type { CommittedOffset, CommittedOffsetQuery, OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.js";
-import type { PartitionLeader } from "../../core/cluster/view.js";
+import type { CommittedOffsetQuery, OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.js";
+import type { CommitResult, GroupOffset } from "./request-types.js";
 import type { Routing } from "./routing.js";
-
-export interface CommitResult {
-  /** The committed offset after the request. */
-  readonly offset: Offset;
-  /** The leader that answered. */
-  readonly leader: PartitionLeader;
-}
-
-/** A committed offset, with the leader that answered. */
-export interface GroupOffset extends Omit<CommittedOffset, "term" | "nextOffset"> {
-  readonly leader: PartitionLeader;
-}
 
 /**
  * Commits or resets offsets of one consumer group and member through the leaders of the partitions. Returns one outcome for each commit, in the same order.

@@ -1,15 +1,9 @@
 import type { CallContext } from "../../base/call-context.js";
 import type { GroupInfo } from "../../core/cluster/group-info.js";
-import { type GroupState, type GroupSummary, summarizeGroup } from "./describe-group.js";
+import { summarizeGroup } from "./describe-group.js";
+import type { GroupState, GroupSummary } from "./group-description.js";
+import type { GroupSelection } from "./request-types.js";
 import type { Routing } from "./routing.js";
-
-/** Selects groups by name, in sorted order. */
-export interface GroupSelection {
-  readonly prefix: string;
-  /** The name after which the selection begins; undefined to begin with the first name. */
-  readonly after: string | undefined;
-  readonly countMax: number;
-}
 
 /** The maximum time for the answer of a group coordinator. Without this answer, the states of its groups are unknown. */
 const STATES_MS_MAX = 1_000;

@@ -8,15 +8,11 @@ import type { FetchRequest } from "../../core/broker/data-plane-port.js";
 import type { CommittedOffsetQuery, OffsetCommit } from "../../core/broker/group-offsets/group-offsets-port.js";
 import type { AccessChange, AccessCommand } from "../../core/cluster/access-info.js";
 import type { BrokerInfo, ClusterView, ProducerInfo, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../../core/cluster/view.js";
-import type { PartitionAppend, WrittenRecords } from "./append.js";
-import type { ViewVersions } from "./await-brokers.js";
-import type { GroupDescription, GroupPlace, GroupState } from "./describe-group.js";
-import type { FetchedRecords } from "./fetch.js";
-import type { CommitResult, GroupOffset } from "./group-offsets.js";
-import type { GroupSelection } from "./list-groups.js";
-import type { ListedOffset, OffsetQuery } from "./list-offsets.js";
+import type { FetchedRecords } from "./fetched-batch.js";
+import type { GroupDescription, GroupPlace, GroupState } from "./group-description.js";
 import type { PeerMessage, PeerRpc } from "./peers/peer-call.js";
-import type { TopicDescription } from "./topics.js";
+import type { PartitionAppend, WrittenRecords } from "./plain-record.js";
+import type { CommitResult, GroupOffset, GroupSelection, ListedOffset, OffsetQuery, TopicDescription, ViewVersions } from "./request-types.js";
 
 /**
  * Sends requests to another broker on behalf of one call. Each request has the deadline, the abort signal and the caller of this call. The other broker answers

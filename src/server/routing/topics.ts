@@ -8,25 +8,12 @@ import { usesCompaction } from "../../base/topics/cleanup.js";
 import { checkSchemasTrim } from "../../base/topics/schemas-topic.js";
 import { turnsTieringOn } from "../../base/topics/tiering.js";
 import { usesAppendTime } from "../../base/topics/timestamp-type.js";
-import type { ClusterView, PartitionInfo, PartitionLeader, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../../core/cluster/view.js";
+import type { ClusterView, PartitionInfo, TopicChange, TopicInfo, TopicPartition, TopicRequest } from "../../core/cluster/view.js";
 import { awaitBrokers } from "./await-brokers.js";
 import { awaitView } from "./await-view.js";
 import { toDeleteOwnedTopic, toTrimOwnedTopic, toUpdateOwnedTopic } from "./owner-permissions.js";
+import type { TopicDescription } from "./request-types.js";
 import type { Routing } from "./routing.js";
-
-/** A topic with the leaders of its partitions, as one broker's cluster view shows them. */
-export interface TopicDescription extends Omit<TopicInfo, "assignments"> {
-  readonly partitionStates: readonly PartitionDescription[];
-}
-
-export interface PartitionDescription {
-  readonly partition: number;
-  /** The brokers with a replica, the preferred leader first. */
-  readonly replicas: readonly NodeId[];
-  /** Present while the partition moves: the brokers that have the replicas afterwards. */
-  readonly target?: readonly NodeId[];
-  readonly leader: PartitionLeader | undefined;
-}
 
 export const describeTopic = (view: ClusterView, { assignments, ...topic }: TopicInfo): TopicDescription => ({
   ...topic,

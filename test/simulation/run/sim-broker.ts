@@ -11,6 +11,7 @@ import "../../../src/protocols/mqtt/listener/mqtt-listener.js";
 import "../../../src/protocols/rocketmq/listener/rocketmq-listener.js";
 import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
 import type { AmqpRouting } from "../../../src/protocols/amqp/service/amqp-routing.js";
+import type { MqttParts } from "../../../src/protocols/mqtt/service/mqtt-parts.js";
 import type { MqttRouting } from "../../../src/protocols/mqtt/service/mqtt-routing.js";
 import type { RunningProtocol } from "../../../src/protocols/protocol.js";
 import type { Routing } from "../../../src/server/routing/routing.js";
@@ -75,7 +76,7 @@ export class SimBroker {
   isOff: boolean;
   replicas: LocalReplicaManager | undefined;
   /** With the parts of all protocols. */
-  routing: (AmqpRouting & MqttRouting) | undefined;
+  routing: (AmqpRouting & MqttRouting<MqttParts>) | undefined;
   readonly #options: SimBrokerOptions;
   #config: Config;
   #running: RunningBroker | undefined;

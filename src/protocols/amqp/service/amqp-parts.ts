@@ -1,21 +1,12 @@
 import { queueRulesOf, queueTypeOf } from "../model/queue-rules.js";
 import type { AmqpView } from "../state/amqp-info.js";
 import { amqpOf } from "../state/local-amqp.js";
-import type { AmqpRouting } from "./amqp-routing.js";
+import type { AmqpParts, AmqpRouting } from "./amqp-routing.js";
 import { AmqpTransactions } from "./amqp-transactions.js";
-import type { StoredTopology, TemporaryQueues } from "./temporary/temporary-port.js";
+import type { StoredTopology } from "./temporary/temporary-port.js";
 import { createTemporaryQueues } from "./temporary/temporary-queues.js";
-import { type AmqpCalls, defineAmqpCalls } from "./topology/amqp-calls.js";
+import { defineAmqpCalls } from "./topology/amqp-calls.js";
 import { LocalTopology } from "./topology/local-topology.js";
-import type { Topology } from "./topology-port.js";
-
-/** The services of AMQP. Every broker has them, because any broker may lead a queue or be the controller. */
-export interface AmqpParts {
-  readonly topology: Topology;
-  readonly calls: AmqpCalls;
-  readonly temporary: TemporaryQueues;
-  readonly transactions: AmqpTransactions;
-}
 
 export function createAmqpParts(routing: AmqpRouting): AmqpParts {
   const temporary = createTemporaryQueues(routing, storedTopologyOf(amqpOf(routing.view)));

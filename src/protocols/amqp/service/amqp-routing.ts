@@ -1,8 +1,9 @@
 import type { Routing } from "../../../server/routing/routing.js";
 import type { AmqpAdmin } from "../state/amqp-info.js";
-import type { AmqpParts } from "./amqp-parts.js";
-import type { RelayOptions } from "./temporary/temporary-parts.js";
-import type { ConfirmNeeds } from "./topology-port.js";
+import type { AmqpTransactions } from "./amqp-transactions.js";
+import type { RelayOptions, TemporaryQueues } from "./temporary/temporary-port.js";
+import type { AmqpCalls } from "./topology/amqp-calls.js";
+import type { ConfirmNeeds, Topology } from "./topology-port.js";
 
 /** `Routing` with the parts that only AMQP uses. */
 export interface AmqpRouting extends Routing {
@@ -14,4 +15,12 @@ export interface AmqpRouting extends Routing {
   readonly amqpConfirmNeeds: ConfirmNeeds;
   /** The setting `amqp.suspendedRouteMs`. */
   readonly suspendedRouteMs: number;
+}
+
+/** The services of AMQP. Every broker has them, because any broker may lead a queue or be the controller. */
+export interface AmqpParts {
+  readonly topology: Topology;
+  readonly calls: AmqpCalls;
+  readonly temporary: TemporaryQueues;
+  readonly transactions: AmqpTransactions;
 }

@@ -4,7 +4,7 @@ import { QuireError, toQuireError } from "../../../base/errors.js";
 import { KIB, queueLimits } from "../../../base/limits.js";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
-import type { PlainRecord } from "../../../server/routing/append.js";
+import type { PlainRecord } from "../../../server/routing/plain-record.js";
 import { write } from "../../../server/routing/streams/write.js";
 import { NO_QUOTA } from "../../../server/security/quotas/call-quota.js";
 import type { SessionCall } from "../../../server/security/session-call.js";

@@ -15,11 +15,12 @@ import { checkMqttEnabled } from "../model/check-mqtt-enabled.js";
 import { mqttOf } from "../state/mappings/mqtt-mappings.js";
 import { checkPage } from "../state/sessions/backup/saved-rows.js";
 import * as retained from "./backup/retained-backup.js";
+import type { MqttParts } from "./mqtt-parts.js";
 import type { MqttRouting } from "./mqtt-routing.js";
 
 /** Answers from the view, because mirrors and the backups of other topics must work without a controller. */
 export async function listSources(
-  edge: Edge & MqttRouting,
+  edge: Edge & MqttRouting<MqttParts>,
   request: messages.ListMqttSourcesRequest,
   context: CallContext,
 ): Promise<Init<messages.ListMqttSourcesResponse>> {
@@ -31,14 +32,14 @@ export async function listSources(
 }
 
 export async function exportRetained(
-  edge: Edge & MqttRouting,
+  edge: Edge & MqttRouting<MqttParts>,
   request: messages.ExportMqttRetainedRequest,
 ): Promise<Init<messages.ExportMqttRetainedResponse>> {
   return await retained.exportRetained(edge, parsePartition(request), request.after);
 }
 
 export async function restoreRetained(
-  edge: Edge & MqttRouting,
+  edge: Edge & MqttRouting<MqttParts>,
   request: messages.RestoreMqttRetainedRequest,
   context: CallContext,
 ): Promise<Init<messages.RestoreMqttRetainedResponse>> {
@@ -50,13 +51,13 @@ export async function restoreRetained(
 }
 
 export async function exportSessions(
-  edge: Edge & MqttRouting,
+  edge: Edge & MqttRouting<MqttParts>,
   request: messages.ExportMqttSessionsRequest,
 ): Promise<Init<messages.ExportMqttSessionsResponse>> {
   return (await edge.mqtt.backup.export(parseCoordinator(request), request.pageToken)) ?? {};
 }
 
-export async function stageSessions(edge: Edge & MqttRouting, request: messages.StageMqttSessionsRequest): Promise<Empty> {
+export async function stageSessions(edge: Edge & MqttRouting<MqttParts>, request: messages.StageMqttSessionsRequest): Promise<Empty> {
   const [coordinator, origin, number] = [parseCoordinator(request), parseOrigin(request), offsetField(request.number, "number")];
   checkPage(request.page, (key) => partitionOfKey(Buffer.from(key), MQTT_PARTITIONS) === coordinator);
   await edge.mqtt.backup.stage(coordinator, origin, number, request.page);
@@ -64,7 +65,7 @@ export async function stageSessions(edge: Edge & MqttRouting, request: messages.
 }
 
 export async function restoreSessions(
-  edge: Edge & MqttRouting,
+  edge: Edge & MqttRouting<MqttParts>,
   request: messages.RestoreMqttSessionsRequest,
 ): Promise<Init<messages.RestoreMqttSessionsResponse>> {
   const topics = request.topics.map(({ savedTopicId, topic, endOffsets }, at) => ({

@@ -10,10 +10,11 @@ import { mappingLimits } from "../model/mapping.js";
 import { mqttLimits } from "../model/mqtt-limits.js";
 import { listMappings, setMappings } from "./mappings/change-mappings.js";
 import * as mqttBackup from "./mqtt-backup-service.js";
+import type { MqttParts } from "./mqtt-parts.js";
 import type { MqttRouting } from "./mqtt-routing.js";
 import * as mqtt from "./mqtt-service.js";
 
-const adminMethods: readonly MethodRow<Edge & MqttRouting>[] = onlyFor("clients", [
+const adminMethods: readonly MethodRow<Edge & MqttRouting<MqttParts>>[] = onlyFor("clients", [
   unary(mqttService.ListMqttMappings, { deadlineMs: LOOKUP_MS, writes: false, needs: describesCluster, handle: listMappings }),
   // A mapping decides who can read and write the messages of devices, so it needs the same permission as a rule.
   unary(mqttService.SetMqttMappings, {
@@ -52,7 +53,7 @@ const adminMethods: readonly MethodRow<Edge & MqttRouting>[] = onlyFor("clients"
   }),
 ]);
 
-const backupMethods: readonly MethodRow<Edge & MqttRouting>[] = [
+const backupMethods: readonly MethodRow<Edge & MqttRouting<MqttParts>>[] = [
   // The handler leaves out the topics that the user may not see.
   unary(backupService.ListMqttSources, {
     deadlineMs: ADMIN_MS,

@@ -3,10 +3,11 @@ import { metricsOf } from "../../../base/metrics/metrics-of.js";
 import type { Metrics } from "../../../base/ports.js";
 import { DROP_REASONS } from "../model/losses.js";
 import { mqttMetrics } from "../model/mqtt-metrics.js";
+import type { MqttParts } from "./mqtt-parts.js";
 import type { MqttRouting } from "./mqtt-routing.js";
 
 /** Registers the metrics of MQTT. Counters exist from the start, because Prometheus sees no increase in the first value of a series. */
-export function addMqttMetrics(brokerMetrics: Metrics, { mqtt }: MqttRouting): void {
+export function addMqttMetrics(brokerMetrics: Metrics, { mqtt }: MqttRouting<MqttParts>): void {
   const metrics = metricsOf(brokerMetrics, mqttMetrics);
   const { local } = mqtt.operator;
   const retained = (key: "count" | "bytes"): number => sumOf(mqtt.retained.localUsage(), (usage) => usage[key]);

@@ -31,7 +31,7 @@ export class MqttParts {
   readonly producerIds: ProducerIds;
   readonly #stopping = new AbortController();
 
-  constructor(routing: MqttRouting) {
+  constructor(routing: MqttRouting<MqttParts>) {
     setMaxListeners(0, this.stopped);
     this.calls = new LineCalls(routing, this.stopped);
     this.controllerCalls = defineMqttControllerCalls(routing);

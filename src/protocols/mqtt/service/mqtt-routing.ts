@@ -1,9 +1,32 @@
+import type { ProducerIds } from "../../../server/routing/producer-ids.js";
 import type { Routing } from "../../../server/routing/routing.js";
+import type { MqttControllerCalls } from "./controller-calls.js";
+import type { DroppedMessages } from "./dropped-messages.js";
+import type { MessageCache } from "./feed/message-cache.js";
+import type { SourceRanges } from "./feed/source-ranges.js";
+import type { LineCalls } from "./line-calls.js";
+import type { Mappings } from "./mappings-port.js";
 import type { MqttBroker } from "./mqtt-broker.js";
-import type { MqttParts } from "./mqtt-parts.js";
+import type { Retained } from "./retained/retained.js";
 
-/** `Routing` with the parts that only MQTT uses. */
-export interface MqttRouting extends Routing {
-  readonly mqtt: MqttParts;
+/** The parts that all services of MQTT may use. */
+export interface SharedParts {
+  readonly calls: LineCalls;
+  readonly controllerCalls: MqttControllerCalls;
+  readonly dropped: DroppedMessages;
+  readonly mappings: Mappings;
+  readonly retained: Retained;
+  readonly ranges: SourceRanges;
+  readonly cache: MessageCache;
+  readonly producerIds: ProducerIds;
+  readonly stopped: AbortSignal;
+}
+
+/**
+ * `Routing` with the parts that only MQTT uses. They form a ladder, so that no part depends on those that use it: `SharedParts`, then `CoordinatorParts` for
+ * coordinators and hosts, then all `MqttParts` for backups and operators.
+ */
+export interface MqttRouting<Parts extends SharedParts = SharedParts> extends Routing {
+  readonly mqtt: Parts;
   readonly mqttBroker: MqttBroker;
 }

@@ -17,15 +17,16 @@ import { mqttLimits } from "../model/mqtt-limits.js";
 import { isShared } from "../model/names.js";
 import type { ListQuery } from "./admin/local-state.js";
 import type { Page } from "./admin/pages.js";
+import type { MqttParts } from "./mqtt-parts.js";
 import type { MqttRouting } from "./mqtt-routing.js";
 
 const PAGE_SIZE = 100;
 /** A page of retained messages joins at most this many answers of leaders, and ends with the one that exceeds this size. */
 const RETAINED_PAGE = { reads: 32, bytes: MIB };
 
-export const getMqttSummary = ({ mqtt }: MqttRouting) => mqtt.operator.summary();
+export const getMqttSummary = ({ mqtt }: MqttRouting<MqttParts>) => mqtt.operator.summary();
 
-export async function listMqttClients({ mqtt }: MqttRouting, request: wire.ListMqttClientsRequest) {
+export async function listMqttClients({ mqtt }: MqttRouting<MqttParts>, request: wire.ListMqttClientsRequest) {
   const query = {
     ...queryOf(request),
     user: text(request.user, "user"),
@@ -36,28 +37,28 @@ export async function listMqttClients({ mqtt }: MqttRouting, request: wire.ListM
   return { ...page, clients: page.rows.map(({ item }) => item), nextPageToken: tokenAfter(page, query) };
 }
 
-export async function getMqttClient({ mqtt }: MqttRouting, { clientId }: wire.GetMqttClientRequest, context: CallContext) {
+export async function getMqttClient({ mqtt }: MqttRouting<MqttParts>, { clientId }: wire.GetMqttClientRequest, context: CallContext) {
   const { will, ...detail } = await mqtt.operator.client(text(clientId, "client_id"));
   return { ...detail, will: will && messageFor(mqtt, context, will) };
 }
 
-export async function deleteMqttSession({ mqtt }: MqttRouting, { clientId }: wire.DeleteMqttSessionRequest) {
+export async function deleteMqttSession({ mqtt }: MqttRouting<MqttParts>, { clientId }: wire.DeleteMqttSessionRequest) {
   await mqtt.operator.deleteSession(text(clientId, "client_id"));
   return {};
 }
 
-export async function listMqttSharedGroups({ mqtt }: MqttRouting, request: wire.ListMqttSharedGroupsRequest) {
+export async function listMqttSharedGroups({ mqtt }: MqttRouting<MqttParts>, request: wire.ListMqttSharedGroupsRequest) {
   const query = queryOf(request);
   const page = await mqtt.operator.groups(query);
   return { ...page, groups: page.rows.map(({ item }) => item), nextPageToken: tokenAfter(page, query) };
 }
 
-export async function getMqttSharedGroup({ mqtt }: MqttRouting, { filter }: wire.GetMqttSharedGroupRequest) {
+export async function getMqttSharedGroup({ mqtt }: MqttRouting<MqttParts>, { filter }: wire.GetMqttSharedGroupRequest) {
   const { clients, ...group } = await mqtt.operator.group(text(filter, "filter"));
   return { group, clients };
 }
 
-export async function listMqttRetained({ mqtt, view }: MqttRouting, request: wire.ListMqttRetainedRequest, context: CallContext) {
+export async function listMqttRetained({ mqtt, view }: MqttRouting<MqttParts>, request: wire.ListMqttRetainedRequest, context: CallContext) {
   const size = integerOr(request.pageSize, "page_size", 1, limits.pageSize, PAGE_SIZE);
   const payloadBytesMax = integer(request.payloadBytesMax, "payload_bytes_max", 0, limits.largeBatchBytes) || undefined;
   let after: string | undefined = readToken(request.pageToken, /^\d+:\d+:/)?.input ?? "";
@@ -76,14 +77,14 @@ export async function listMqttRetained({ mqtt, view }: MqttRouting, request: wir
   return { messages: found.map((message) => messageFor(mqtt, context, message, payloadBytesMax)), nextPageToken: tokenOf(after ?? "") };
 }
 
-export async function deleteMqttRetained({ mqtt, view }: MqttRouting, { filter }: wire.DeleteMqttRetainedRequest, { signal }: CallContext) {
+export async function deleteMqttRetained({ mqtt, view }: MqttRouting<MqttParts>, { filter }: wire.DeleteMqttRetainedRequest, { signal }: CallContext) {
   checkReady(view);
   checkMqttEnabled(view.featureLevel);
   return { deleted: await mqtt.retained.delete(filter, signal) };
 }
 
 /** Leaves out the content unless the caller could also get it by subscribing. */
-function messageFor(mqtt: MqttRouting["mqtt"], { permissions }: CallContext, message: StoredMessage, payloadBytesMax?: number): MqttMessage {
+function messageFor(mqtt: MqttParts, { permissions }: CallContext, message: StoredMessage, payloadBytesMax?: number): MqttMessage {
   const { name, qos, retain, clientId, timestampMs, payload, properties } = message;
   const { expirySeconds, contentType, responseName, correlationData, user = [] } = properties;
   const facts = { name, qos, retain, clientId, timestampMs, expirySeconds, payloadBytes: payload.length, userProperties: [] };

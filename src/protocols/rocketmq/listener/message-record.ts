@@ -6,7 +6,7 @@ import { isJsonObject } from "../../../base/is-json-object.js";
 import { limits, queueLimits } from "../../../base/limits.js";
 import { DEAD_LETTER_HEADER } from "../../../base/queues/dead-letter-headers.js";
 import { type JobOptions, NO_JOB_OPTIONS } from "../../../base/queues/job-options.js";
-import type { PlainRecord } from "../../../server/routing/append.js";
+import type { PlainRecord } from "../../../server/routing/plain-record.js";
 import { checkMessage } from "./check-message.js";
 import { RocketmqHeader } from "./headers.js";
 import { DigestType, Encoding, type Init, type Message, MessageType, msOf, protoTimeOf, type Resource, type SystemProperties } from "./messages.js";

@@ -1,6 +1,6 @@
 import { QuireError } from "../../../base/errors.js";
-import type { PlainRecord } from "../../../server/routing/append.js";
 import { sizeLimitsFor } from "../../../server/routing/encode-batch.js";
+import type { PlainRecord } from "../../../server/routing/plain-record.js";
 import { type WrittenPart, write } from "../../../server/routing/streams/write.js";
 import type { RocketmqRouting } from "../service/rocketmq-routing.js";
 import type { UnaryHandler } from "./edge.js";

@@ -2,7 +2,7 @@
 import { QuireError } from "../../../base/errors.js";
 import { shown } from "../../../base/shown.js";
 import type { TopicPartition } from "../../../core/cluster/view.js";
-import type { PlainRecord } from "../../../server/routing/append.js";
+import type { PlainRecord } from "../../../server/routing/plain-record.js";
 import { bytesOfRecords } from "../../../server/security/quotas/bytes-of-records.js";
 import { decideHalfMessage, storeHalfMessage } from "../service/half-messages.js";
 import { userOf } from "../service/live-producers.js";

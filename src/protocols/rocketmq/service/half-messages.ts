@@ -6,8 +6,8 @@ import { checkTopicName } from "../../../base/names.js";
 import { checkJobFeaturesEnabled, topicNotFound } from "../../../base/refusals.js";
 import { compactionOf } from "../../../base/topics/cleanup.js";
 import type { TopicInfo } from "../../../core/cluster/view.js";
-import type { PlainRecord } from "../../../server/routing/append.js";
 import { checkRecords, encodeBatch, invalidField, sizeLimitsFor } from "../../../server/routing/encode-batch.js";
+import type { PlainRecord } from "../../../server/routing/plain-record.js";
 import { checkReady } from "../../../server/routing/topics.js";
 import {
   type HalfDecision,

@@ -3,7 +3,8 @@ import { type CallContext, countdown, ownCall } from "../../../base/call-context
 import { QuireError, toQuireError } from "../../../base/errors.js";
 import { limits, transactionLimits } from "../../../base/limits.js";
 import type { TransactionId } from "../../../base/transaction-id.js";
-import { append, type PartitionAppend, type WrittenRecords } from "../append.js";
+import { append } from "../append.js";
+import type { PartitionAppend, WrittenRecords } from "../plain-record.js";
 import type { Routing } from "../routing.js";
 import { addProgress, jobsLost, type Progress } from "./add-progress.js";
 import { endTransaction, type IdSource, isCommitRefused, registerProducer } from "./transaction-steps.js";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { tableOfJson } from "../../../../src/protocols/amqp/model/table-json.js";
 import type { AmqpQueueSpec } from "../../../../src/protocols/amqp/model/topology.js";
-import type { AmqpParts } from "../../../../src/protocols/amqp/service/amqp-parts.js";
 import type { AmqpQueue } from "../../../../src/protocols/amqp/service/amqp-queue.js";
+import type { AmqpParts } from "../../../../src/protocols/amqp/service/amqp-routing.js";
 import type { TopologyCall } from "../../../../src/protocols/amqp/service/topology-port.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 import type { Scenario } from "../../../simulation/scenarios/scenario.js";

@@ -1,5 +1,5 @@
-import type { AmqpParts } from "../../../../src/protocols/amqp/service/amqp-parts.js";
 import type { QueueCounts } from "../../../../src/protocols/amqp/service/amqp-queue.js";
+import type { AmqpParts } from "../../../../src/protocols/amqp/service/amqp-routing.js";
 import { ownSessionCall } from "../../../../src/server/routing/streams/own-session-call.js";
 import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";

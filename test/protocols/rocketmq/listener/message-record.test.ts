@@ -14,7 +14,7 @@ import {
   protoTimeOf,
   type SystemProperties,
 } from "../../../../src/protocols/rocketmq/listener/messages.js";
-import type { PlainRecord } from "../../../../src/server/routing/append.js";
+import type { PlainRecord } from "../../../../src/server/routing/plain-record.js";
 
 const NOW_MS = Date.UTC(2030, 0);
 const PLACE = { topic: { name: "shop%orders", resourceNamespace: "" }, partition: 2, offset: 7 };

@@ -5,7 +5,7 @@ import { RELAY_LEVEL } from "../../../../src/base/feature-level.js";
 import { NoAnswerError } from "../../../../src/base/no-answer-error.js";
 import { EntryKind } from "../../../../src/base/records/entry-kind.js";
 import type { ProduceRequest } from "../../../../src/core/broker/data-plane-port.js";
-import type { PlainRecord, WrittenRecords } from "../../../../src/server/routing/append.js";
+import type { PlainRecord, WrittenRecords } from "../../../../src/server/routing/plain-record.js";
 import type { WriteRelay } from "../../../../src/server/routing/streams/write/write-relay.js";
 import { Writer, type WriterSettings } from "../../../../src/server/routing/streams/write/writer.js";
 import { type WriteOptions, write } from "../../../../src/server/routing/streams/write.js";

@@ -1,18 +1,11 @@
-import type { OpenBytePipe } from "../../../../base/byte-pipe.js";
 import type { Clock, Random } from "../../../../base/ports.js";
 import type { QueuesAdmin } from "../../../../core/cluster/queue-info.js";
-import type { BrokerInfo, ClusterView } from "../../../../core/cluster/view.js";
+import type { ClusterView } from "../../../../core/cluster/view.js";
 import type { AmqpQueue } from "../amqp-queue.js";
 import type { DyingMessage } from "../dead-letters/send-dead-letters.js";
 import type { SendLetters } from "./queue/dying-messages.js";
 import type { MemoryBudget } from "./queue/memory-budget.js";
-import type { BindingWatcher, StoredTopology } from "./temporary-port.js";
-
-export interface RelayOptions {
-  pipeTo(broker: BrokerInfo): OpenBytePipe;
-  /** The lease of a name must outlast an election. */
-  readonly electionTimeoutMs: number;
-}
+import type { BindingWatcher, RelayOptions, StoredTopology } from "./temporary-port.js";
 
 /** The parts of `Routing` that temporary queues use. */
 export interface TemporaryRouting {

@@ -3,6 +3,7 @@ import type { Authored } from "../../../../base/access/authors.js";
 import type { OpenBytePipe } from "../../../../base/byte-pipe.js";
 import type { CallContext } from "../../../../base/call-context.js";
 import type { QuireError } from "../../../../base/errors.js";
+import type { BrokerInfo } from "../../../../core/cluster/view.js";
 import type { FieldTable } from "../../model/field-table.js";
 import type { AmqpMessage } from "../../model/message.js";
 import type { AmqpName, AmqpQueueSpec, BindingSpec, QueueRules } from "../../model/topology.js";
@@ -111,4 +112,10 @@ export interface StoredTopology {
   rulesOf(spec: AmqpQueueSpec): QueueRules;
   /** Calls `changed` after a change of the virtual hosts or the policies, and after a snapshot. Each such call visits all temporary queues. */
   watch(watcher: { changed(): void; exchangeDeleted(exchangeId: number): void }): () => void;
+}
+
+export interface RelayOptions {
+  pipeTo(broker: BrokerInfo): OpenBytePipe;
+  /** The lease of a name must outlast an election. */
+  readonly electionTimeoutMs: number;
 }

@@ -9,6 +9,7 @@ import type { ConnectionId, Will } from "../../state/sessions/steps.js";
 import { Tables } from "../../state/sessions/tables.js";
 import { brokerOfHost } from "../coordinator/hosts.js";
 import { partitionAt } from "../feed/source-ranges.js";
+import type { MqttParts } from "../mqtt-parts.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import { Census, type Sums, totalsOf } from "./census.js";
 import { clientOf, filtersOf, groupOf, ifSelected, isStored } from "./describe.js";
@@ -32,11 +33,11 @@ const keyOf = ({ clientId }: MqttClient): string => clientId;
 
 /** Describes this broker's coordinators and connections. The requests and answers of `MqttOperator`'s calls are part of the protocol between brokers. */
 export class LocalState {
-  readonly #routing: MqttRouting;
+  readonly #routing: MqttRouting<MqttParts>;
   readonly #stored = new WeakMap<Tables, Census>();
   readonly #hosted: Census;
 
-  constructor(routing: MqttRouting) {
+  constructor(routing: MqttRouting<MqttParts>) {
     this.#routing = routing;
     this.#hosted = new Census(routing.clock, function* () {
       for (const session of routing.mqtt.sessions.all()) yield session.isStored ? {} : session.describe();

@@ -10,6 +10,7 @@ import { messageOfRecord } from "../../model/message-record.js";
 import { brokerOfHost } from "../coordinator/hosts.js";
 import { coordinatorOf } from "../coordinator-notes.js";
 import type { LineCalls } from "../line-calls.js";
+import type { MqttParts } from "../mqtt-parts.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import type { RetainedUsage } from "../retained/retained-calls.js";
 import { expected } from "../retrying.js";
@@ -47,10 +48,10 @@ const unanswered = (thrown: unknown): undefined => void expected(thrown);
 /** Answers operators for the whole cluster. Coordinators describe the stored sessions, and hosts the others. No method creates anything. */
 export class MqttOperator {
   readonly local: LocalState;
-  readonly #routing: MqttRouting;
+  readonly #routing: MqttRouting<MqttParts>;
   readonly #ask: ReturnType<typeof defineCalls>;
 
-  constructor(routing: MqttRouting, calls: LineCalls) {
+  constructor(routing: MqttRouting<MqttParts>, calls: LineCalls) {
     this.#routing = routing;
     this.local = new LocalState(routing);
     this.#ask = defineCalls(calls, this.local);

@@ -13,6 +13,7 @@ import { type RowOf, savedLimits } from "../../state/sessions/backup/saved-rows.
 import type { Refusal } from "../../state/sessions/steps.js";
 import type { Tables } from "../../state/sessions/tables.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
+import type { MqttParts } from "../mqtt-parts.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 
 /** backup.proto describes the fields of these three types. */
@@ -45,14 +46,14 @@ const SOURCES_AT_A_TIME = 16;
 
 /** Exports and restores the sessions of coordinators, which are named by their numbers. src/tools/backup/README.md has the design. All methods throw `QuireError`. */
 export class SessionBackup {
-  readonly #routing: MqttRouting;
+  readonly #routing: MqttRouting<MqttParts>;
   /** At most one for each coordinator. An image stays valid after this broker's term. */
   readonly #images = new Map<ReplicaSetId, { readonly image: Image; readonly timer: Timer }>();
   readonly #askPage: LeaderCall<string, SessionPage>;
   readonly #askUse: LeaderCall<null, CoordinatorUse>;
   readonly #askStep: LeaderCall<RestoreStep, number>;
 
-  constructor(routing: MqttRouting, calls: LeaderCalls) {
+  constructor(routing: MqttRouting<MqttParts>, calls: LeaderCalls) {
     this.#routing = routing;
     this.#askPage = calls.define("backup-page", (id, token) => this.#page(id, token));
     this.#askUse = calls.define("backup-use", async (id) => {

@@ -4,6 +4,7 @@ import type { Timer } from "../../../../base/ports.js";
 import type { CoordinatorState } from "../../state/sessions/coordinator-state.js";
 import type { Tables } from "../../state/sessions/tables.js";
 import type { MqttRouting } from "../mqtt-routing.js";
+import type { CoordinatorParts } from "./coordinators.js";
 import type { RequestParts } from "./host-requests.js";
 import { Hosts } from "./hosts.js";
 import { Housekeeping } from "./housekeeping.js";
@@ -17,7 +18,7 @@ const POSITIONS_TICKS = 2_000 / TICK_MS;
 
 /** One partition of `$mqtt` while this broker leads it. It ends with the term or a failed entry, and its successor begins from the state alone. */
 export class Coordinator implements RequestParts {
-  readonly routing: MqttRouting;
+  readonly routing: MqttRouting<CoordinatorParts>;
   readonly tables: Tables;
   readonly writer: StepWriter;
   readonly hosts: Hosts;
@@ -30,7 +31,7 @@ export class Coordinator implements RequestParts {
   readonly #unwatch: () => void;
   #ticks = 0;
 
-  constructor(routing: MqttRouting, replica: StepLog["replica"], state: CoordinatorState) {
+  constructor(routing: MqttRouting<CoordinatorParts>, replica: StepLog["replica"], state: CoordinatorState) {
     setMaxListeners(0, this.signal);
     this.routing = routing;
     this.tables = state.tables;

@@ -9,10 +9,14 @@ import type { Membership } from "../../state/sessions/steps.js";
 import { SESSIONS_LINE } from "../coordinator-notes.js";
 import { partitionAt } from "../feed/source-ranges.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
-import type { MqttRouting } from "../mqtt-routing.js";
+import type { MqttRouting, SharedParts } from "../mqtt-routing.js";
 import { Coordinator } from "./coordinator.js";
 import { HostRequests } from "./host-requests.js";
 import { TICK_MS } from "./leadership.js";
+
+export interface CoordinatorParts extends SharedParts {
+  readonly coordinators: Coordinators;
+}
 
 /** The coordinators among the partitions that this broker leads. */
 export class Coordinators {
@@ -20,11 +24,11 @@ export class Coordinators {
   readonly askEnded: LeaderCall<readonly Membership[], readonly Membership[]>;
   /** Opens the line of a host to a coordinator. */
   readonly dial: Dial;
-  readonly #routing: MqttRouting;
+  readonly #routing: MqttRouting<CoordinatorParts>;
   readonly #led = new Map<ReplicaSetId, Coordinator>();
   readonly #unwatch: () => void;
 
-  constructor(routing: MqttRouting, calls: LeaderCalls) {
+  constructor(routing: MqttRouting<CoordinatorParts>, calls: LeaderCalls) {
     this.#routing = routing;
     // A new leader starts without a request, because backlogs, wills and expiry need no client.
     this.#unwatch = routing.view.watch(() => this.#refresh());

@@ -1,10 +1,11 @@
 import type { Tables } from "../../state/sessions/tables.js";
 import type { MqttRouting } from "../mqtt-routing.js";
+import type { CoordinatorParts } from "./coordinators.js";
 import type { StepWriter } from "./step-writer.js";
 
 /** What the parts of a coordinator share. They only read the tables, and change them through the writer. */
 export interface Leadership {
-  readonly routing: MqttRouting;
+  readonly routing: MqttRouting<CoordinatorParts>;
   readonly tables: Tables;
   readonly writer: StepWriter;
   /** Aborted when the coordinator ends. */

@@ -9,6 +9,7 @@ import { fromOutcome } from "../../../../server/routing/peer-outcome.js";
 import type { Line } from "../../../../server/routing/peers/pipe.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { HostRequest } from "../../state/sessions/steps.js";
+import type { CoordinatorParts } from "../coordinator/coordinators.js";
 import type { AnswerTo, CoordinatorNote, Given, HostNote } from "../coordinator-notes.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import { pauseAfter } from "../retrying.js";
@@ -30,7 +31,7 @@ type Arrival = HostRequest & { readonly kind: "connect" | "join" };
 
 /** The connections of this host at one coordinator. Requests are repeated in their order until a leader has answered them. */
 export class CoordinatorLine {
-  readonly #routing: MqttRouting;
+  readonly #routing: MqttRouting<CoordinatorParts>;
   readonly #partition: ReplicaSetId;
   readonly #host: string;
   readonly #byConnection = new Map<number, ConnectionHandler>();
@@ -42,7 +43,7 @@ export class CoordinatorLine {
   /** Runs while the line is needed and not welcomed. */
   #outage: Timer | undefined;
 
-  constructor(routing: MqttRouting, partition: ReplicaSetId, host: string) {
+  constructor(routing: MqttRouting<CoordinatorParts>, partition: ReplicaSetId, host: string) {
     this.#routing = routing;
     this.#partition = partition;
     this.#host = host;

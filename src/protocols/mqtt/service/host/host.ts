@@ -7,6 +7,7 @@ import { NameAccess } from "../../../../server/security/name-access.js";
 import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
 import type { ConnectionId, Will } from "../../state/sessions/steps.js";
+import type { CoordinatorParts } from "../coordinator/coordinators.js";
 import { type Connected, coordinatorOf, pendingPublishOf } from "../coordinator-notes.js";
 import { nameRefusal, preparedHome, sizeRefusal, tooLarge } from "../message-checks.js";
 import type { MqttRouting } from "../mqtt-routing.js";
@@ -21,7 +22,7 @@ import { Stalls } from "./stalls.js";
 
 /** The sessions whose connections are on this broker. */
 export class Host implements Sessions, HostParts {
-  readonly routing: MqttRouting;
+  readonly routing: MqttRouting<CoordinatorParts>;
   readonly fanOut: FanOut;
   readonly lanes: PublishLanes;
   readonly stalls = new Stalls();
@@ -32,7 +33,7 @@ export class Host implements Sessions, HostParts {
   #shortenedDeliveries: Counter | undefined;
   #preparing: Promise<void> | undefined;
 
-  constructor(routing: MqttRouting) {
+  constructor(routing: MqttRouting<CoordinatorParts>) {
     this.routing = routing;
     this.fanOut = new FanOut(routing);
     this.lanes = new PublishLanes(routing);

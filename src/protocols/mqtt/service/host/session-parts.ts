@@ -2,6 +2,7 @@ import type { QuireError } from "../../../../base/errors.js";
 import type { Counter } from "../../../../base/ports.js";
 import type { NameAccess } from "../../../../server/security/name-access.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
+import type { CoordinatorParts } from "../coordinator/coordinators.js";
 import type { MqttRouting } from "../mqtt-routing.js";
 import type { SessionClient } from "../session-port.js";
 import type { CoordinatorLine } from "./coordinator-line.js";
@@ -11,7 +12,7 @@ import type { Stalls } from "./stalls.js";
 
 /** What the connections of a broker share. */
 export interface HostParts {
-  readonly routing: MqttRouting;
+  readonly routing: MqttRouting<CoordinatorParts>;
   readonly fanOut: FanOut;
   readonly lanes: PublishLanes;
   readonly stalls: Stalls;

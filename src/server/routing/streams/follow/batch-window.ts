@@ -1,7 +1,7 @@
 import { Fifo } from "../../../../base/algorithms/fifo.js";
 import { assert } from "../../../../base/assert.js";
 import { type Offset, offset } from "../../../../base/ids.js";
-import type { FetchedBatch } from "../../fetch.js";
+import type { FetchedBatch } from "../../fetched-batch.js";
 import { followLimits } from "./follow-limits.js";
 import type { ReadBatches } from "./partition-read.js";
 

@@ -3,7 +3,7 @@ import { limits } from "../../../../base/limits.js";
 import type { Clock } from "../../../../base/ports.js";
 import type { DataPlane, PartitionReader } from "../../../../core/broker/data-plane-port.js";
 import type { ClusterView } from "../../../../core/cluster/view.js";
-import { batchesForBroker } from "../../fetch.js";
+import { batchesForBroker } from "../../fetched-batch.js";
 import { bodyBytesOf, type PartitionRead, type PartitionReadEvents, type PartitionReadRequest } from "./partition-read.js";
 
 export interface LocalReadParts {

@@ -3,7 +3,7 @@ import type { QuireError } from "../../../../base/errors.js";
 import type { Offset, ReplicaSetId } from "../../../../base/ids.js";
 import type { Position } from "../../../../core/broker/data-plane-port.js";
 import type { BrokerInfo, TopicPartition } from "../../../../core/cluster/view.js";
-import type { FetchedBatch } from "../../fetch.js";
+import type { FetchedBatch } from "../../fetched-batch.js";
 
 export interface FeedTarget extends TopicPartition {
   readonly topicId: string;

@@ -5,7 +5,7 @@ import { EntryKind } from "../../../../base/records/entry-kind.js";
 import { BodyFormat, type Frame } from "../../../../base/records/frame.js";
 import type { RecordBatchHeader } from "../../../../base/records/record-batch.js";
 import type { DataPlane } from "../../../../core/broker/data-plane-port.js";
-import { type FetchedBatch, fetchedBatch } from "../../fetch.js";
+import { type FetchedBatch, fetchedBatch } from "../../fetched-batch.js";
 import type { FollowedBatches } from "./feed-reader.js";
 
 export interface BatchSelection {

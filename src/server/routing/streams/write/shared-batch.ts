@@ -6,8 +6,8 @@ import { type BatchJob, type Duplicate, jobFeaturesBytes } from "../../../../bas
 import { excessBytesOf } from "../../../../base/topics/size-limits.js";
 import { mergeRecords } from "../../../../core/broker/merge/merge-records.js";
 import { RecordsCursor } from "../../../../wire/codecs/records-codec.js";
-import { jobsOf, type PlainRecord, type WrittenRecords } from "../../append.js";
 import { encodeRecords, type PlainBatch } from "../../encode-batch.js";
+import { jobsOf, type PlainRecord, type WrittenRecords } from "../../plain-record.js";
 
 /** The records of one write for one partition. They are encoded on arrival, because slices would keep the client's whole message in memory. */
 export interface EncodedPart {

@@ -9,7 +9,7 @@ import type { ProduceRequest } from "../../../../core/broker/data-plane-port.js"
 import type { Deadlines, Slot } from "../../../../core/broker/partition/deadlines.js";
 import { fullAdmissionFor, type ProduceAdmission } from "../../../../core/broker/write/produce-admission.js";
 import type { BrokerInfo, PartitionLeader, TopicPartition } from "../../../../core/cluster/view.js";
-import type { WrittenRecords } from "../../append.js";
+import type { WrittenRecords } from "../../plain-record.js";
 import { otherBroker } from "../../remote-broker.js";
 import { divideResult, type EncodedPart, joinParts, keptRecords } from "./shared-batch.js";
 import { verdictOn } from "./verdict.js";

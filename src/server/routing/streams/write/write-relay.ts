@@ -2,7 +2,7 @@
 import type { QuireError } from "../../../../base/errors.js";
 import type { ProduceRequest } from "../../../../core/broker/data-plane-port.js";
 import type { BrokerInfo } from "../../../../core/cluster/view.js";
-import type { WrittenRecords } from "../../append.js";
+import type { WrittenRecords } from "../../plain-record.js";
 
 export interface WriteRelay {
   /**

@@ -6,6 +6,7 @@ import type { Replica } from "../../../../../src/core/replica/replica-ports.js";
 import type { StoredMessage } from "../../../../../src/protocols/mqtt/model/message.js";
 import { newSources } from "../../../../../src/protocols/mqtt/service/mappings/new-sources.js";
 import type { Source } from "../../../../../src/protocols/mqtt/service/mappings-port.js";
+import type { MqttParts } from "../../../../../src/protocols/mqtt/service/mqtt-parts.js";
 import type { MqttRouting } from "../../../../../src/protocols/mqtt/service/mqtt-routing.js";
 import type { Retained } from "../../../../../src/protocols/mqtt/service/retained/retained.js";
 import { mqttOf } from "../../../../../src/protocols/mqtt/state/mappings/mqtt-mappings.js";
@@ -38,7 +39,7 @@ export class RetainedCluster {
     return Scenario.run(begin);
   }
 
-  get routing(): MqttRouting {
+  get routing(): MqttRouting<MqttParts> {
     return this.scenario.brokers.find(({ routing }) => routing?.view.ready)?.routing ?? assert.fail("a broker is ready");
   }
 
