@@ -1,26 +1,10 @@
 // The files that tsc does not write. A `.d.ts` in src declares each such module of dist. Each writer returns the paths of its files.
-import { mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root, startTool } from "../lib/project.mjs";
 import { keepOnly, write } from "./files.mjs";
 
-const PUBLIC_FILES = [
-  "admin",
-  "amqp",
-  "backup",
-  "cluster",
-  "connection",
-  "copy",
-  "fetch",
-  "group",
-  "mqtt",
-  "operations",
-  "produce",
-  "queue",
-  "security",
-  "statistics",
-  "transaction",
-].map((name) => `quire/v1/${name}.proto`);
+const PUBLIC_FILES = readdirSync(join(root, "proto/quire/v1")).flatMap((name) => (name.endsWith(".proto") ? `quire/v1/${name}` : []));
 /** Outside of `proto`, so that buf's checks, reflection and the client see only Quire's own protocol. */
 export const ROCKETMQ_PROTOS = "src/protocols/rocketmq/proto";
 const ROCKETMQ_FILE = "apache/rocketmq/v2/service.proto";
@@ -56,7 +40,8 @@ export async function writeDescriptors() {
     join(root, "node_modules/grpc-health-check/proto/health/v1/health.proto"),
     join(root, "node_modules/@grpc/reflection/build/proto/grpc/reflection/v1/reflection.proto"),
   ]);
-  return Object.entries({ wire: own, "protocols/rocketmq/listener": describeProtocol([ROCKETMQ_FILE], ROCKETMQ_PROTOS) }).map(([folder, { services, types }]) =>
+  const rocketmq = existsSync(join(root, ROCKETMQ_PROTOS)) && { "protocols/rocketmq/listener": describeProtocol([ROCKETMQ_FILE], ROCKETMQ_PROTOS) };
+  return Object.entries({ wire: own, ...rocketmq }).map(([folder, { services, types }]) =>
     write(dist(`${folder}/descriptors.js`), `export const services = ${JSON.stringify(services)};\nexport const types = ${JSON.stringify(types)};\n`),
   );
 }
