@@ -26,7 +26,7 @@ import { parseCreateTopic, parseUpdateTopic } from "./admin-requests.js";
 import { partitionStates } from "./describe-cluster.js";
 import type { Edge } from "./edge.js";
 import { listedAtOnce } from "./metadata-pages.js";
-import { decodePageToken, encodePageToken } from "./page-token.js";
+import { decodePageToken, tokenAfterPage } from "./page-token.js";
 import { topicMessage } from "./topic-messages.js";
 import { integerOr, nodeIdField, offsetField, partitionNumber, refuseField, topicName } from "./validate.js";
 
@@ -61,11 +61,10 @@ export async function listTopics(edge: Edge, request: ListTopicsRequest, context
   const found = edge.view.topics().filter(({ name }) => name.startsWith(prefix) && (after === undefined || name > after) && maySee(context, "topic", name));
   const selected = found.slice(0, pageSize);
   const page = selected.slice(0, listedAtOnce(selected));
-  const last = page.at(-1);
   return {
     // With the configurations of Kafka clients, a page could exceed the size of a message.
     topics: page.map((topic) => described(edge, { ...topic, settings: { ...topic.settings, kafkaConfigs: {} } })),
-    nextPageToken: found.length > page.length && last !== undefined ? encodePageToken({ after: last.name, prefix }) : "",
+    nextPageToken: tokenAfterPage(page, found, prefix, ({ name }) => name),
   };
 }
 

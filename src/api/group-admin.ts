@@ -19,7 +19,7 @@ import { toStatus } from "../wire/status.js";
 import { type Edge, partRefused } from "./edge.js";
 import { bytesOfName, listedTopics, namedGroup, summaryMessage } from "./group-messages.js";
 import { kafkaGroupsOf } from "./kafka-group-admin.js";
-import { decodePageToken, encodePageToken } from "./page-token.js";
+import { decodePageToken, encodePageToken, tokenAfterPage } from "./page-token.js";
 import { fitErrors, fitting, responseBytesMax } from "./response-size.js";
 import { count, integerOr, offsetField, partitionNumber, positionField, refuseField, required, topicName } from "./validate.js";
 
@@ -44,11 +44,10 @@ export async function listGroups(edge: Edge, request: ListGroupsRequest, context
   const found = edge.groups.groups().filter(({ name }) => name.startsWith(prefix) && (after === undefined || name > after) && maySee(context, "group", name));
   const selected = found.slice(0, pageSize);
   const page = selected.slice(0, fitting(selected, PAGE_BYTES_MAX, bytesOfSummary));
-  const last = page.at(-1);
   const summaries = await summarizeGroups(edge, page, { prefix, after, countMax: pageSize }, context);
   return {
     groups: summaries.map((summary) => summaryMessage(visibleSummary(summary, context))),
-    nextPageToken: found.length > page.length && last !== undefined ? encodePageToken({ after: last.name, prefix }) : "",
+    nextPageToken: tokenAfterPage(page, found, prefix, ({ name }) => name),
   };
 }
 

@@ -1,5 +1,5 @@
 import { limits } from "../base/limits.js";
-import { decodePageToken, encodePageToken } from "./page-token.js";
+import { decodePageToken, encodePageToken, tokenAfterPage } from "./page-token.js";
 import { fitting } from "./response-size.js";
 import { integerOr } from "./validate.js";
 
@@ -33,8 +33,7 @@ export class ListPage {
     const after = this.#after;
     const rest = after === undefined ? sorted : sorted.filter((item) => nameOf(item) > after);
     const items = this.#first(rest, bytesOf);
-    const last = items.at(-1);
-    return { items, nextPageToken: items.length < rest.length && last !== undefined ? this.#tokenAfter(nameOf(last)) : "" };
+    return { items, nextPageToken: tokenAfterPage(items, rest, this.#selection, nameOf) };
   }
 
   /** Takes the page from a list in any order. It continues after as many items as the previous pages had. */
@@ -42,15 +41,11 @@ export class ListPage {
     const begin = Number(this.#after ?? 0) || 0;
     const items = this.#first(all.slice(begin, begin + this.#size), bytesOf);
     const end = begin + items.length;
-    return { items, nextPageToken: end < all.length && items.length > 0 ? this.#tokenAfter(String(end)) : "" };
+    return { items, nextPageToken: end < all.length && items.length > 0 ? encodePageToken({ after: String(end), prefix: this.#selection }) : "" };
   }
 
   #first<Item>(items: readonly Item[], bytesOf: (item: Item) => number): readonly Item[] {
     const selected = items.slice(0, this.#size);
     return selected.slice(0, fitting(selected, limits.responseBytes, bytesOf));
-  }
-
-  #tokenAfter(after: string): string {
-    return encodePageToken({ after, prefix: this.#selection });
   }
 }

@@ -11,6 +11,12 @@ export interface PageToken {
 
 export const encodePageToken = ({ after, prefix }: PageToken): string => Buffer.from(JSON.stringify([1, after, prefix])).toString("base64url");
 
+/** Returns the `next_page_token` of a page that has the first items of `rest`, which is sorted by `nameOf`. It is empty for the last page. */
+export function tokenAfterPage<Item>(page: readonly Item[], rest: readonly Item[], prefix: string, nameOf: (item: Item) => string): string {
+  const last = page.at(-1);
+  return last === undefined || page.length === rest.length ? "" : encodePageToken({ after: nameOf(last), prefix });
+}
+
 /** The maximum length: of the position and a further text, each as long as the id of a Kafka group. A character can take eight, as JSON in Base64. */
 const LENGTH_MAX = 20 * kafkaGroupLimits.idBytes;
 

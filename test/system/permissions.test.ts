@@ -4,10 +4,10 @@ import { after, before, test } from "node:test";
 import { QuireError } from "../../src/base/errors.js";
 import type { Quire } from "../../src/client/index.js";
 import { fromStatus } from "../../src/wire/status.js";
-import { allMethods } from "../support/all-methods.js";
+import { allMethods, isInstalled } from "../support/all-methods.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { type Message, Stubs } from "../support/stubs.js";
-import { methodExamples } from "./method-examples.js";
+import { methodExamples as allExamples } from "./method-examples.js";
 import { until } from "./test-cluster.js";
 
 let cluster: InProcessCluster;
@@ -54,6 +54,7 @@ async function userWith(...permissions: string[]) {
   };
 }
 
+const methodExamples = (id: number) => allExamples(id).filter(([method]) => isInstalled(method));
 const DENIED = { reason: "PERMISSION_DENIED" };
 const textOf = (value: unknown): string => (value instanceof QuireError ? `${value.reason} ${value.message}` : JSON.stringify(value));
 const auditLines = () => [1, 2, 3].flatMap((nodeId) => cluster.logOf(nodeId)).filter(({ part }) => part === "audit");

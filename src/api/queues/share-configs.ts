@@ -8,7 +8,7 @@ import { addShareSettings, checkShareLevel, replaceShareSettings } from "../../s
 import type { ListShareConfigsRequest, ListShareConfigsResponse, RestoreShareConfigsRequest } from "../../wire/generated/messages.js";
 import type { Empty, Init } from "../../wire/messages/messages.js";
 import type { Edge } from "../edge.js";
-import { decodePageToken, encodePageToken } from "../page-token.js";
+import { decodePageToken, tokenAfterPage } from "../page-token.js";
 import { refuseField } from "../validate.js";
 
 /** Answers from the view, because backups must work without a controller. */
@@ -22,7 +22,7 @@ export async function listShareConfigs(edge: Edge, { pageToken }: ListShareConfi
     const chosen = view.shareSettings(group);
     return { group, configs: SHARE_CONFIGS.flatMap(({ name, setting }) => (setting in chosen ? { name, value: String(chosen[setting]) } : [])) };
   });
-  return { groups, nextPageToken: found.length > page.length ? encodePageToken({ after: page.at(-1) ?? "", prefix: "" }) : "" };
+  return { groups, nextPageToken: tokenAfterPage(page, found, "", (name) => name) };
 }
 
 export async function restoreShareConfigs(edge: Edge, { group, configs, replace }: RestoreShareConfigsRequest, context: CallContext): Promise<Empty> {

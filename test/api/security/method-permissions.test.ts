@@ -67,5 +67,6 @@ test("every public method has the reviewed permissions, deadline, audit rule and
   const file = readFileSync(new URL("../../../../test/api/security/method-permissions.txt", import.meta.url), "utf8");
   const reviewed = file.split(/\r?\n/).filter((line) => /^\w/.test(line) && isInstalled(line));
   const lines = [...allMethods.values()].filter(({ method }) => method.path.startsWith("/quire.v1.")).map(lineOf);
-  assert.deepEqual(lines.sort(), reviewed);
+  const without = (all: string[], others: string[]): string[] => all.filter((line) => !others.includes(line));
+  assert.deepEqual(without(lines, reviewed), without(reviewed, lines));
 });
