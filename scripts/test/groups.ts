@@ -1,6 +1,6 @@
 const FILES_PER_GROUP_MAX = 24;
 
-/** Real clusters, long simulations, floods of requests, and tests that need other programs. CI runs these files, but `npm test` leaves them out. */
+/** Real clusters, tests that need other programs, and any file that takes more than about two seconds. CI runs these files, but `npm test` leaves them out. */
 export const isSlow = (file: string): boolean => file.startsWith("test/system/") || file.endsWith(".slow.test.ts");
 
 /**

@@ -37,7 +37,7 @@ interface Unfinished {
   decompressed?: Promise<unknown>;
 }
 
-/** The private parts of a call of grpc-js that this module uses. `test/wire/server/server-guard.test.ts` fails if a release of grpc-js no longer has them. */
+/** The private parts of a call of grpc-js that this module uses. `test/wire/server/server-guard.slow.test.ts` fails if a release of grpc-js no longer has them. */
 interface CallInternals {
   readonly stream: ServerHttp2Stream;
   decompressMessage(message: Buffer, encoding: string): Buffer | Promise<Buffer>;

@@ -10,7 +10,7 @@ export const brokerMutants: readonly Mutant[] = [
     ["core/broker/read/cursor.js", "const through = this.#lastReadableIndex(replica);", "const through = replica.log.lastIndex;"],
   ),
   leftTo(
-    "test/api/produce-stream.test.ts",
+    "test/api/produce-stream.slow.test.ts",
     mutant("the broker accepts batches of a run after a refused one", ["server/routing/runs.js", "if (run.isBroken)", "if (false)"]),
   ),
   leftTo(

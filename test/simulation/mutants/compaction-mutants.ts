@@ -11,7 +11,7 @@ const leftToTests = [
   mutant("compaction removes unfinished jobs", [PASS, "this.#nextNeeded === offset ? Fate.hide : Fate.remove", "Fate.remove"]),
   mutant("a pass continues after a queue group has begun", [STATE, " && running.newestGroup === this.#newestGroup", ""]),
   mutant("the log is cut after chunks that are still needed", ["core/broker/compaction/chunk-directory.js", "Math.min(oldest, index)", "oldest"]),
-].map((each) => leftTo("test/core/broker/compaction/compactor.test.ts", each));
+].map((each) => leftTo("test/core/broker/compaction/compactor.slow.test.ts", each));
 
 export const compactionMutants: readonly Mutant[] = [
   mutant("a tombstone is removed together with the earlier records of its key", [PASS, "&& offset < this.#options.tombstonesTo", ""]),

@@ -14,11 +14,11 @@ const RETRIES = "core/broker/queues/dispatch/retry-rules.js";
 const SCHEDULES = "core/broker/queues/leader/schedule-runner.js";
 
 const LEASE_SCENARIOS = "test/simulation/scenarios/leases.test.ts";
-const LIMIT_SCENARIOS = "test/simulation/scenarios/limits.test.ts";
+const LIMIT_SCENARIOS = "test/simulation/scenarios/limits.slow.test.ts";
 const UNBEGUN_SCENARIOS = "test/simulation/scenarios/unbegun-jobs.test.ts";
 const SUSPECT_SCENARIOS = "test/simulation/scenarios/suspect-jobs.test.ts";
-const TIME_SCENARIOS = "test/simulation/scenarios/time.test.ts";
-const STATE_TESTS = "test/core/broker/queues/state/queue-state.test.ts";
+const TIME_SCENARIOS = "test/simulation/scenarios/time.slow.test.ts";
+const STATE_TESTS = "test/core/broker/queues/state/queue-state.slow.test.ts";
 
 const inState: readonly Mutant[] = [
   mutant("a lease takes jobs that no longer wait", [
@@ -185,7 +185,7 @@ const inLimits: readonly Mutant[] = [
     mutant("blocked jobs fill a small look-ahead", ["core/broker/queues/dispatch/job-lanes.js", "JOBS_MAX - this.slots.size", "1_000 - this.slots.size"]),
   ),
   leftTo(
-    "test/core/broker/queues/dispatch/job-lanes.test.ts",
+    "test/core/broker/queues/dispatch/job-lanes.slow.test.ts",
     mutant("the look-ahead has no bound", ["core/broker/queues/dispatch/job-lanes.js", "KEYS_MAX - this.keys.size", "KEYS_MAX"]),
   ),
   leftTo(
@@ -230,9 +230,9 @@ const inFilters: readonly Mutant[] = [
       "if (false)",
     ]),
   ),
-  leftTo("test/tools/mirror/queue-mirror.test.ts", mutant("a copy applies its filter before it has workers", [FILTER, "group.visits > 0 ||", "true ||"])),
+  leftTo("test/tools/mirror/queue-mirror.slow.test.ts", mutant("a copy applies its filter before it has workers", [FILTER, "group.visits > 0 ||", "true ||"])),
   leftTo(
-    "test/core/broker/queues/local-queues.test.ts",
+    "test/core/broker/queues/local-queues.slow.test.ts",
     mutant("only marked jobs expire without a worker", [FINDER, "appendTo(this.unmarkedExpiries, expiring);", ""]),
   ),
 ];

@@ -67,7 +67,7 @@ export const storageMutants: readonly Mutant[] = [
   ]),
   mutant("recovery ignores the journal", ["core/storage/journal/replay.js", "frames.push(frame);", "continue;"]),
   leftTo(
-    "test/core/storage/segments/recovery-crash.test.ts",
+    "test/core/storage/segments/recovery-crash.slow.test.ts",
     mutant("recovery restores truncated entries from the journal", ["core/storage/journal/log-in-journal.js", "this.#voidThrough = this.#journal.group;", ""]),
   ),
   mutant("a journal file is removed before its entries are in their segments", [
@@ -80,7 +80,7 @@ export const storageMutants: readonly Mutant[] = [
     mutant("rule 10: damaged bytes at the end of the journal leave no log in doubt", ["core/storage/journal/replay.js", "tail.lost.filter(", "[].filter("]),
   ),
   leftTo(
-    "test/core/storage/segments/recovery-crash.test.ts",
+    "test/core/storage/segments/recovery-crash.slow.test.ts",
     mutant("a checkpoint covers unsynced entries", [
       "core/storage/segments/segmented-log.js",
       "const { index, place, group } = this.#writer.durable;",
@@ -101,7 +101,7 @@ export const storageMutants: readonly Mutant[] = [
     mutant("reads do not verify the checksum of bodies", ["core/storage/segments/log-reader.js", "isContentIntact(header, content)", "true"]),
   ),
   leftTo(
-    "test/core/storage/segments/frame-versions.test.ts",
+    "test/core/storage/segments/frame-versions.slow.test.ts",
     mutant("reads of outlines do not verify the checksum of the record index", [
       "core/storage/segments/log-reader.js",
       "isRecordIndexIntact(header, content)",

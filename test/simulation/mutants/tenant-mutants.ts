@@ -5,7 +5,7 @@ const inPart = (name: string, part: string, find: string, replace: string): Muta
   mutant(name, [`core/broker/queues/tenants/tenant-${part}.js`, find, replace]);
 
 const SCENARIOS = "test/simulation/scenarios/tenant-limits.slow.test.ts";
-const GATE = "test/core/broker/queues/tenants/tenant-gate.test.ts";
+const GATE = "test/core/broker/queues/tenants/tenant-gate.slow.test.ts";
 const ALLOCATOR = "test/core/broker/queues/tenants/tenant-allocator.test.ts";
 const LANES = "test/core/broker/queues/tenants/tenant-lanes.test.ts";
 

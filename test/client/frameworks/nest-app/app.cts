@@ -1,4 +1,4 @@
-/** A Nest application as `nest new` sets it up: CommonJS, with the compiler's older decorators. nestjs.test.ts compiles and loads it. */
+/** A Nest application as `nest new` sets it up: CommonJS, with the compiler's older decorators. nestjs.slow.test.ts compiles and loads it. */
 import { EventEmitter, once } from "node:events";
 import { Controller, Inject, Module } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
