@@ -1,13 +1,18 @@
-import yargs from "yargs";
+import yargs, { type Options } from "yargs";
 import { hideBin } from "yargs/helpers";
 import { BUG_SEEDS } from "../../test/simulation/run/bug-seeds.js";
 import { ClusterSimulation } from "../../test/simulation/run/cluster-simulation.js";
+import { simulatedProtocols } from "../../test/support/installed/simulation.js";
 import { runSeeds, seedsFrom } from "./run-seeds.js";
-import { CLIENTS, type Mode, reportOf, summaryOf, WORKLOADS } from "./seed-report.js";
+import { CLIENTS, type Mode, reportOf, summaryOf, workloadsOf } from "./seed-report.js";
 
 const HELP = `Runs whole clusters with their clients in simulated time. A seed determines everything that happens in a run.
 
 For each violation, prints the seed, the command that repeats the run, the invariant and the last important events.`;
+
+const protocolOptions: Record<never, Options> = Object.fromEntries(
+  simulatedProtocols.map(({ name, help }) => [name, { type: "boolean", default: false, describe: `${help}. The pace is then 1` }]),
+);
 
 const options = await yargs(hideBin(process.argv))
   .locale("en")
@@ -39,10 +44,8 @@ const options = await yargs(hideBin(process.argv))
     },
     transactions: { type: "boolean", default: false, describe: "Clients use transactions. The pace is then 1" },
     compaction: { type: "boolean", default: false, describe: "Clients use a compacted topic, with tombstones and tables. The pace is then 1" },
-    amqp: { type: "boolean", default: false, describe: "Clients speak AMQP 0-9-1, with stored and temporary queues. The pace is then 1" },
-    mqtt: { type: "boolean", default: false, describe: "Clients are MQTT devices, with sessions, wills and retained messages. The pace is then 1" },
-    rocketmq: { type: "boolean", default: false, describe: "Clients speak RocketMQ, with all kinds of messages and consumers. The pace is then 1" },
     jobs: { type: "boolean", default: false, describe: "Clients use flows, results, job ids, limits for tenants and a schedule. The pace is then 1" },
+    ...protocolOptions,
     processes: { type: "number", requiresArg: true, default: 2, describe: "Number of processes" },
     lines: { type: "number", requiresArg: true, default: 400, describe: "With --seed: number of lines from the end of the trace to print" },
   })
@@ -54,7 +57,7 @@ const options = await yargs(hideBin(process.argv))
   .parseAsync();
 
 const { minutes, pace, brokers, processes } = options;
-const plan = { minutes, pace, brokers, ...Object.fromEntries(WORKLOADS.map((name) => [name, options[name]])) };
+const plan = { minutes, pace, brokers, ...workloadsOf((name) => options[name] === true) };
 
 if (options.seed !== undefined) await repeatRun(options.seed);
 else await runMany([...new Set(options.seeds.split(",").flatMap(seedsOf))]);

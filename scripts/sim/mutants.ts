@@ -1,11 +1,11 @@
 import yargs from "yargs";
 import { hideBin } from "yargs/helpers";
 import { ALL_MUTANTS } from "../../test/simulation/mutants/all-mutants.js";
-import { type Mutant, PARTS } from "../../test/simulation/mutants/mutant.js";
+import { type Mutant, PARTS, type Part } from "../../test/simulation/mutants/mutant.js";
 import { failsTests } from "./failing-tests.js";
 import { MutantBuild } from "./mutant-build.js";
 import { runSeeds, seedsFrom } from "./run-seeds.js";
-import { type Failure, WORKLOADS } from "./seed-report.js";
+import { type Failure, workloadsOf } from "./seed-report.js";
 
 const HELP = `Builds the code with one deliberate mistake at a time, and runs the simulation until it finds the mistake.
 A few mistakes are left to other tests, which are run instead.
@@ -26,8 +26,6 @@ const options = await yargs(hideBin(process.argv))
   .strict()
   .version(false)
   .parseAsync();
-
-type Workload = (typeof WORKLOADS)[number] | undefined;
 
 interface Finding {
   readonly mutant: Mutant;
@@ -58,11 +56,10 @@ async function find(mutant: Mutant): Promise<Finding> {
   try {
     const { leftTo } = mutant;
     if (leftTo !== undefined) return { mutant, foundBy: (await failsTests(build.folder, leftTo)) ? leftTo : undefined };
-    const workload = WORKLOADS.find((name) => name === mutant.part);
     for (let first = 1; first <= seeds; ) {
-      const failure = await firstFailure(seedsFrom(first, seeds - first + 1), workload, build.worker);
+      const failure = await firstFailure(seedsFrom(first, seeds - first + 1), mutant.part, build.worker);
       if (failure === undefined) break;
-      if (await isSound(failure.seed, workload)) return { mutant, foundBy: failure.report.split(":")[0] ?? "", seed: failure.seed };
+      if (await isSound(failure.seed, mutant.part)) return { mutant, foundBy: failure.report.split(":")[0] ?? "", seed: failure.seed };
       first = failure.seed + 1;
     }
     return { mutant, foundBy: undefined };
@@ -72,19 +69,20 @@ async function find(mutant: Mutant): Promise<Finding> {
 }
 
 /** Whether the seed finds nothing in the correct code. */
-async function isSound(seed: number, workload: Workload): Promise<boolean> {
-  const run = `seed ${seed}${workload === undefined ? "" : ` with --${workload}`}`;
-  const known = soundSeeds.get(run) ?? (await firstFailure([seed], workload)) === undefined;
+async function isSound(seed: number, part: Part): Promise<boolean> {
+  const hasWorkload = Object.values(workloadsOf((name) => name === part)).some(Boolean);
+  const run = `seed ${seed}${hasWorkload ? ` with --${part}` : ""}`;
+  const known = soundSeeds.get(run) ?? (await firstFailure([seed], part)) === undefined;
   if (!known && !soundSeeds.has(run)) console.error(`${run} finds a violation in the correct code too, so it is skipped`);
   soundSeeds.set(run, known);
   return known;
 }
 
 /** The failure of the lowest seed. Seeds start in order, and every seed that has started is finished. */
-async function firstFailure(seeds: readonly number[], workload: Workload, worker?: string): Promise<Failure | undefined> {
+async function firstFailure(seeds: readonly number[], part: Part, worker?: string): Promise<Failure | undefined> {
   const failures: Failure[] = [];
   await runSeeds(
-    { seeds, processes, minutes, ...(workload && { [workload]: true }), mode: () => "within", stopAtFirst: true, ...(worker !== undefined && { worker }) },
+    { seeds, processes, minutes, ...workloadsOf((name) => name === part), mode: () => "within", stopAtFirst: true, ...(worker !== undefined && { worker }) },
     (failure) => failures.push(failure),
   );
   return failures.sort((a, b) => a.seed - b.seed)[0];

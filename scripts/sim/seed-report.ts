@@ -1,5 +1,6 @@
 import type { Mode, PlanOptions } from "../../test/simulation/run/plan.js";
 import type { Tally } from "../../test/simulation/run/tally.js";
+import { simulatedProtocols } from "../../test/support/installed/simulation.js";
 
 export type { Mode };
 
@@ -25,13 +26,13 @@ export function summaryOf({ seeds, violations, tally, realMs }: Total): string {
   const transactions = `${figure(tally.transactions)} transactions (${figure(tally.committedRecords)} records committed, ${figure(tally.abortedRecords)} aborted), `;
   const moves = `${figure(tally.movedReplicas)} replicas moved away, ${figure(tally.removedBrokers)} brokers removed, `;
   const compaction = `${figure(tally.keyedRecords)} records with keys (${figure(tally.compactedRecords)} removed by compaction, ${figure(tally.views)} views compared), `;
-  const protocols = (["amqp", "mqtt", "rocketmq", "jobs", "tiers"] as const).map((protocol) => {
-    const counts = Object.entries(tally[protocol]).map(([what, count]) => `${figure(count)} ${what}`);
-    return counts.length === 0 ? "" : `${protocol.toUpperCase()} (${counts.join(", ")}), `;
+  const workloads = (["protocol", "jobs", "tiers"] as const).map((workload) => {
+    const counts = Object.entries(tally[workload]).map(([what, count]) => `${figure(count)} ${what}`);
+    return counts.length === 0 ? "" : `${workload.toUpperCase()} (${counts.join(", ")}), `;
   });
   return (
     `${figure(seeds)} seeds, ${hours.toFixed(2)} simulated hours${pace}, ${figure(tally.events)} events, ${figure(tally.elections)} elections, ` +
-    `${figure(injected)} faults (${byKind}), ${figure(tally.acknowledged)} acknowledgements checked, ${figure(tally.merged)} merged entries, ${figure(tally.read)} records read, ${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, ${jobCalls === 0 ? "" : jobs}${tally.transactions === 0 ? "" : transactions}${tally.keyedRecords === 0 ? "" : compaction}${protocols.join("")}${tally.movedReplicas === 0 ? "" : moves}${figure(tally.halted)} halted in doubt, ${figure(violations)} violations`
+    `${figure(injected)} faults (${byKind}), ${figure(tally.acknowledged)} acknowledgements checked, ${figure(tally.merged)} merged entries, ${figure(tally.read)} records read, ${figure(tally.handled)} handled in groups with ${figure(tally.commits)} commits, ${jobCalls === 0 ? "" : jobs}${tally.transactions === 0 ? "" : transactions}${tally.keyedRecords === 0 ? "" : compaction}${workloads.join("")}${tally.movedReplicas === 0 ? "" : moves}${figure(tally.halted)} halted in doubt, ${figure(violations)} violations`
   );
 }
 
@@ -40,12 +41,23 @@ export interface Failure extends PlanOptions {
   readonly report: string;
 }
 
+const PROTOCOLS = simulatedProtocols.map(({ name }) => name);
+const GRPC_CLIENTS = ["queues", "transactions", "compaction", "jobs"] as const;
+const SWITCHES = [...GRPC_CLIENTS, "operations", "tiers"] as const;
 /** The options of `npm run sim` that select the clients. They exclude each other. */
-export const CLIENTS = ["queues", "transactions", "compaction", "amqp", "mqtt", "rocketmq", "jobs"] as const;
-export const WORKLOADS = [...CLIENTS, "operations", "tiers"] as const;
+export const CLIENTS: readonly string[] = [...GRPC_CLIENTS, ...PROTOCOLS];
+
+/** Returns the options of a run for those options of `npm run sim` that are given. */
+export const workloadsOf = (isGiven: (option: string) => boolean): Partial<PlanOptions> => ({
+  ...Object.fromEntries(SWITCHES.filter(isGiven).map((name) => [name, true])),
+  protocol: PROTOCOLS.find(isGiven),
+});
 
 export function reportOf({ seed, mode, minutes, pace, brokers, report, ...options }: Failure): string {
-  const workloads = WORKLOADS.map((name) => (options[name] === true ? ` --${name}` : "")).join("");
+  const workloads = [options.protocol ?? [], SWITCHES.filter((name) => options[name])]
+    .flat()
+    .map((name) => ` --${name}`)
+    .join("");
   const fixed = `${pace === undefined ? "" : ` --pace ${pace}`}${brokers === undefined ? "" : ` --brokers ${brokers}`}${workloads}`;
   return `VIOLATION in seed ${seed}\nto repeat it: npm run sim -- --seed ${seed} --mode ${mode} --minutes ${minutes}${fixed}\n${report}`;
 }

@@ -1,9 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MIB } from "../../src/base/limits.js";
-import { amqpTargets } from "../protocols/amqp/fuzz/amqp-targets.js";
-import { mqttTargets } from "../protocols/mqtt/fuzz/mqtt-targets.js";
-import { signatureTargets } from "../protocols/rocketmq/fuzz/rocketmq-targets.js";
+import { protocolTargets } from "../support/installed/fuzz.js";
 import { backupTargets } from "./backup-targets.js";
 import { clusterFileTargets } from "./cluster-file-targets.js";
 import { filterTargets } from "./filter-targets.js";
@@ -39,15 +37,13 @@ for (const target of [
   ...logTargets,
   ...backupTargets,
   ...requestTargets,
-  ...signatureTargets,
   ...schemaTargets,
   ...filterTargets,
   ...testingTargets,
   ...clusterFileTargets,
   ...kafkaTargets,
   ...kafkaBatchTargets,
-  ...amqpTargets,
-  ...mqttTargets,
+  ...protocolTargets,
 ]) {
   test(`${target.name}: damaged bytes are parsed or refused with a known error, in bounded memory`, async () => {
     const valid = await target.valid();

@@ -1,12 +1,10 @@
 /** The parsers for filters, and the matcher that reads encoded records. */
 import { compileFilter } from "../../src/base/filters/compile-filter.js";
-import { filterOf } from "../../src/protocols/rocketmq/listener/filter.js";
-import { FilterType } from "../../src/protocols/rocketmq/listener/messages.js";
 import { encoded, matchesBody } from "../base/filters/records.js";
 import type { Target } from "./target.js";
 
 const KEY = "orders.*.#.\\#.eu.\\>";
-const WHERE = `NOT (a BETWEEN -1.5 AND 2e3 OR "b-c" NOT IN ('it''s', X'00ff')) AND d LIKE '%a_!%' ESCAPE '!' OR e IS NOT NULL AND f <> TRUE`;
+export const WHERE = `NOT (a BETWEEN -1.5 AND 2e3 OR "b-c" NOT IN ('it''s', X'00ff')) AND d LIKE '%a_!%' ESCAPE '!' OR e IS NOT NULL AND f <> TRUE`;
 const RECORD = encoded("orders.1.2.#.eu.>", [
   { key: "a", value: "2001" },
   { key: "b-c", value: "it's" },
@@ -15,7 +13,7 @@ const RECORD = encoded("orders.1.2.#.eu.>", [
 ]);
 const matcher = compileFilter({ key: KEY, where: WHERE });
 
-const parser = (name: string, field: "key" | "where", valid: string): Target => ({
+export const parser = (name: string, field: "key" | "where", valid: string): Target => ({
   name,
   valid: () => [Buffer.from(valid)],
   parse: (bytes) => matchesBody(compileFilter({ [field]: bytes.toString() }), RECORD),
@@ -26,9 +24,5 @@ const parser = (name: string, field: "key" | "where", valid: string): Target => 
 export const filterTargets: readonly Target[] = [
   parser("a pattern of keys", "key", KEY),
   parser("a condition on headers", "where", WHERE),
-  {
-    ...parser("an SQL filter of RocketMQ", "where", `${WHERE} OR 1 = 1 AND 3L < like /* a */ AND TAGS NOT CONTAINS '%' -- b`),
-    parse: (bytes) => filterOf({ type: FilterType.SQL, expression: bytes.toString() }),
-  },
   { name: "a record for a filter", valid: () => [RECORD.subarray(2)], parse: (bytes) => matcher.matches(bytes, 0, bytes.length), refusals: [] },
 ];

@@ -12,11 +12,10 @@ after(() => session.disconnect());
 const { drawFrom, mutate, repeated } = await import("./mutator.js");
 const { seeds } = await import("./seeds.js");
 const { attempt } = await import("./target.js");
-const { amqpTargets } = await import("../protocols/amqp/fuzz/amqp-targets.js");
+const { linearProtocolTargets } = await import("../support/installed/fuzz.js");
 const { filterTargets } = await import("./filter-targets.js");
 const { kafkaTargets } = await import("./kafka-targets.js");
 const { logTargets } = await import("./log-targets.js");
-const { mqttTargets } = await import("../protocols/mqtt/fuzz/mqtt-targets.js");
 const { wireTargets } = await import("./wire-targets.js");
 const { GROUP_MAGIC_BYTES, readGroup } = await import("../../src/core/storage/journal/journal-codec.js");
 
@@ -31,7 +30,7 @@ async function blocksSinceLastCall(): Promise<number> {
   return ranges.reduce((sum, { count }) => sum + count, 0);
 }
 
-for (const target of [...wireTargets, ...logTargets, ...kafkaTargets, ...filterTargets, ...amqpTargets, ...mqttTargets]) {
+for (const target of [...wireTargets, ...logTargets, ...kafkaTargets, ...filterTargets, ...linearProtocolTargets]) {
   test(`${target.name}: the work is linear in the size of the input`, async () => {
     const valid = await target.valid();
     await blocksSinceLastCall();

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 
-const SCRIPTS = ["check", "deb", "languages", "model", "pack", "release", "releases", "runners", "test"].map((name) => `scripts/${name}.mjs`);
+const SCRIPTS = ["check", "deb", "languages", "model", "pack", "release", "releases", "runners", "test", "without"].map((name) => `scripts/${name}.mjs`);
 /** Its script builds first. */
 const PROGRAMS = ["dist/scripts/bench/main.js"];
 

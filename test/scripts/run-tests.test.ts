@@ -104,4 +104,9 @@ test("groups stay within a folder, have even sizes, and follow the slow files", 
     [1, 1, 1, 17, 16, 17],
   );
   assert.deepEqual(groups.slice(3).flat(), broker);
+  const [system, fuzz] = [
+    ["test/protocols/x/system/a.slow.test.ts", "test/protocols/x/system/b.slow.test.ts"],
+    ["test/fuzz/a.test.ts", "test/protocols/x/fuzz/a.test.ts"],
+  ];
+  assert.deepEqual(groupsOf([...system, ...fuzz, "test/protocols/x/z.test.ts"]), [...system.map((file) => [file]), fuzz, ["test/protocols/x/z.test.ts"]]);
 });

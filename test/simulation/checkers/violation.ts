@@ -56,3 +56,6 @@ export const unexpectedError = (thrown: unknown): Violation => {
     evidence: (error.stack ?? "").split("\n").slice(1, 12),
   });
 };
+
+/** Reports a violation to a checker's owner, who knows its subject. */
+export type Complain = (invariant: string, actual: string) => void;

@@ -1,7 +1,4 @@
-import { amqpMutants } from "../../protocols/amqp/simulation/amqp-mutants.js";
-import { mqttMutants } from "../../protocols/mqtt/simulation/mqtt-mutants.js";
-import { halfMessageMutants } from "../../protocols/rocketmq/simulation/half-message-mutants.js";
-import { rocketmqMutants } from "../../protocols/rocketmq/simulation/rocketmq-mutants.js";
+import { protocolMutants } from "../../support/installed/mutants.js";
 import { attachMutants } from "./attach-mutants.js";
 import { batchMutants } from "./batch-mutants.js";
 import { brokerMutants } from "./broker-mutants.js";
@@ -49,13 +46,10 @@ export const ALL_MUTANTS: readonly Mutant[] = [
   ...flowMutants,
   ...tenantMutants,
   ...transactionMutants,
-  ...halfMessageMutants,
   ...operationMutants,
   ...attachMutants,
   ...compactionMutants,
-  ...amqpMutants,
-  ...mqttMutants,
-  ...rocketmqMutants,
+  ...protocolMutants,
   ...jobsMutants,
   ...tierMutants,
   ...writeMutants,

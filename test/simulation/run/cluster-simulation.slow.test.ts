@@ -66,33 +66,6 @@ test("a run with operations repeats too, and has moved replicas", async () => {
   assert.ok(first.tally.movedReplicas > 0, JSON.stringify(first.tally));
 });
 
-test("a run with AMQP clients repeats too, and has failovers under open channels", async () => {
-  const run = { ...RUN, seed: 1, minutes: 0.1, amqp: true };
-  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
-
-  assert.equal(first.violation, undefined);
-  assert.equal(again.hash, first.hash);
-  assert.ok((first.tally.amqp["failovers under an open channel"] ?? 0) > 0, JSON.stringify(first.tally));
-});
-
-test("a run with MQTT devices repeats too, and has resumed sessions", async () => {
-  const run = { ...RUN, seed: 1, minutes: 0.1, mqtt: true };
-  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
-
-  assert.equal(first.violation, undefined);
-  assert.equal(again.hash, first.hash);
-  assert.ok((first.tally.mqtt["resumed sessions"] ?? 0) > 0, JSON.stringify(first.tally));
-});
-
-test("a run with RocketMQ clients repeats too, and has redeliveries and checks of half messages", async () => {
-  const run = { ...RUN, seed: 1, minutes: 0.1, rocketmq: true };
-  const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];
-
-  assert.equal(first.violation, undefined);
-  assert.equal(again.hash, first.hash);
-  for (const figure of ["redeliveries", "checks"]) assert.ok((first.tally.rocketmq[figure] ?? 0) > 0, JSON.stringify(first.tally));
-});
-
 test("a run with tiers repeats too, and reads history and pages from the store", async () => {
   const run = { ...RUN, seed: 5, minutes: 0.3, tiers: true };
   const [first, again] = [await new ClusterSimulation(run).run(), await new ClusterSimulation({ ...run, linesMax: 100 }).run()];

@@ -2,10 +2,6 @@ import { KIB } from "../../../src/base/limits.js";
 import { tierLimits } from "../../../src/core/broker/tiers/tiers-port.js";
 import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
 import { SimNetwork } from "../../../src/testing/network/sim-network.js";
-import { AmqpClients } from "../../protocols/amqp/simulation/amqp-clients.js";
-import { checkAmqpSafety, findUnfinished } from "../../protocols/amqp/simulation/check-amqp.js";
-import { MqttClients } from "../../protocols/mqtt/simulation/mqtt-clients.js";
-import { RocketmqClients } from "../../protocols/rocketmq/simulation/rocketmq-clients.js";
 import { checkHistory } from "../checkers/check-history.js";
 import type { AnomalyName } from "../checkers/client-history.js";
 import { unexpectedError, Violation } from "../checkers/violation.js";
@@ -34,6 +30,7 @@ import { QueueClients } from "./queues/queue-clients.js";
 import { QueueObserver } from "./queues/queue-observer.js";
 import type { SimBroker } from "./sim-broker.js";
 import { type SimClient, timingOptions } from "./sim-client.js";
+import type { Ending, Goal, ProtocolClients } from "./simulated-protocol.js";
 import { emptyTally, type Tally } from "./tally.js";
 import { TierObserver } from "./tiers/tier-observer.js";
 import { tierOperator } from "./tiers/tier-operator.js";
@@ -82,9 +79,7 @@ export class ClusterSimulation {
   readonly queues: QueueClients | undefined;
   readonly transactions: TransactionClients | undefined;
   readonly compaction: CompactionClients | undefined;
-  readonly amqp: AmqpClients | undefined;
-  readonly mqtt: MqttClients | undefined;
-  readonly rocketmq: RocketmqClients | undefined;
+  readonly protocol: ProtocolClients | undefined;
   readonly jobs: JobsClients | undefined;
   readonly tally = emptyTally();
   readonly #faults: FaultInjector;
@@ -136,9 +131,7 @@ export class ClusterSimulation {
       plan.compaction &&
       compactionObserver &&
       new CompactionClients({ world, network, plan: plan.compaction, brokers, connect, observer: compactionObserver, isReady });
-    this.amqp = plan.amqp && new AmqpClients({ world, network, plan: plan.amqp, brokers: this.brokers, isReady });
-    this.mqtt = plan.mqtt && new MqttClients({ world, network, plan: plan.mqtt, brokers: this.brokers, onViolation });
-    this.rocketmq = plan.rocketmq && new RocketmqClients({ world, network, plan: plan.rocketmq, brokers: this.brokers, onViolation });
+    this.protocol = plan.protocol?.createClients({ world, network, brokers: this.brokers, isReady, onViolation });
     this.jobs = plan.jobs && jobsObserver && new JobsClients({ world, network, plan: plan.jobs, brokers, connect, observer: jobsObserver });
     const others = [...(this.queues?.senders ?? []), ...(this.transactions?.others ?? []), ...(this.compaction?.writers ?? [])];
     if (tiers !== undefined) others.push(tierOperator(this, tiers));
@@ -169,9 +162,7 @@ export class ClusterSimulation {
     this.queues?.observer.addTo(tally);
     this.transactions?.observer.addTo(tally);
     this.compaction?.observer.addTo(tally);
-    this.amqp?.addTo(tally);
-    Object.assign(tally.mqtt, this.mqtt?.ledger.figures);
-    Object.assign(tally.rocketmq, this.rocketmq?.ledger.figures);
+    this.protocol?.addTo(tally);
     Object.assign(tally.jobs, this.observer.options.jobs?.figures);
     Object.assign(tally.tiers, this.observer.options.tiers?.figures);
     return { hash: world.trace.hash, tally, violation, lines: world.trace.lines() };
@@ -184,14 +175,14 @@ export class ClusterSimulation {
   /** The clients that go on after the faults, until they have processed all records. */
   get #finishers(): SimClient[] {
     const finishers = [this.queues, this.transactions, this.compaction].flatMap((workload) => workload?.finishers ?? []);
-    const others = [this.amqp, this.mqtt, this.rocketmq, this.jobs].flatMap((workload) => workload?.clients ?? []);
+    const others = [this.protocol, this.jobs].flatMap((workload) => workload?.clients ?? []);
     return [...this.groups.clients, ...finishers, ...others];
   }
 
   async #run(): Promise<void> {
     for (const broker of this.brokers) broker.start();
     for (const client of [this.operator.client, ...this.clients]) client.start();
-    if (!(await this.#until(() => this.operator.isReady && (this.amqp ?? this.mqtt ?? this.rocketmq ?? this.jobs)?.isReady !== false)))
+    if (!(await this.#until(() => this.operator.isReady && (this.protocol ?? this.jobs)?.isReady !== false)))
       throw this.#timeout("the cluster starts and the topics are created");
     this.#faults.start();
     this.#changes?.client.start();
@@ -219,9 +210,7 @@ export class ClusterSimulation {
     this.queues?.faultsEnded();
     this.transactions?.faultsEnded();
     this.compaction?.faultsEnded();
-    this.amqp?.faultsEnded();
-    this.mqtt?.faultsEnded();
-    this.rocketmq?.faultsEnded();
+    this.protocol?.faultsEnded();
     this.jobs?.faultsEnded();
     for (const client of clients) client.end();
     const isAnswered = await this.#until(() => clients.every(({ isDone }) => isDone));
@@ -230,8 +219,8 @@ export class ClusterSimulation {
     if (this.queues !== undefined) await this.#settleQueues(this.queues, mustServe);
     if (this.transactions !== undefined) await this.#settleTransactions(this.transactions, mustServe);
     if (this.compaction !== undefined) await this.#settleCompaction(this.compaction, mustServe);
-    if (this.amqp !== undefined) await this.#settleAmqp(this.amqp, mustServe);
-    await this.#reachGoals((this.mqtt ?? this.rocketmq ?? this.jobs)?.goals(), mustServe);
+    await this.protocol?.settle(this.#ending(mustServe));
+    await this.#reachGoals(this.jobs?.goals(), mustServe);
     for (const client of [...clients, ...this.#finishers]) client.crash();
     await this.#reachGoals(this.observer.options.tiers?.goals(), mustServe);
     finalReads.start();
@@ -243,7 +232,7 @@ export class ClusterSimulation {
     }
     if (!isRead) throw this.#timeout("every partition has a leader and can be read");
     // This wait would be a third of a run with queue groups or transactions, and the other runs check what happens in it.
-    if ((this.queues ?? this.transactions ?? this.compaction ?? this.amqp ?? this.mqtt ?? this.rocketmq ?? this.jobs ?? this.plan.tiers) === undefined)
+    if ((this.queues ?? this.transactions ?? this.compaction ?? this.protocol ?? this.jobs ?? this.plan.tiers) === undefined)
       await this.world.run(this.world.nowMs + LAST_TIME_ENTRY_MS * this.plan.pace);
     while (!(await this.#compareReplicas()));
   }
@@ -300,26 +289,18 @@ export class ClusterSimulation {
     throw this.#timeout(`compaction removes all replaced records, and readers reach the end (${compaction.unfinished().join(", ")})`);
   }
 
-  /** Waits until every kind of AMQP client has succeeded again, then until the queues are empty and the brokers hold nothing of the clients. */
-  async #settleAmqp(amqp: AmqpClients, mustServe: boolean): Promise<void> {
-    let left: string[] = [];
-    const isNothingLeft = (find: () => string[]): Promise<boolean> => {
-      const isDone = (): boolean => {
-        left = find();
-        return left.length === 0;
-      };
-      return this.#until(isDone, mustServe ? SETTLE_MS : SETTLE_MS / 8);
+  #ending(mustServe: boolean): Ending {
+    return {
+      reach: (goals) => this.#reachGoals(goals, mustServe),
+      until: (condition) => this.#until(condition, mustServe ? SETTLE_MS : SETTLE_MS / 8),
+      timeout: (claim) => this.#timeout(claim),
+      mayBeHalted: () => !mustServe || mayHaveHalted(this.#managers()),
+      isDeceived: () => this.observer.isDeceived,
+      areClocksSteady: this.tally.faults["clock rate"] === undefined,
     };
-    const hasProgressed = await isNothingLeft(() => amqp.missingProgress());
-    const isDrained = hasProgressed && (await isNothingLeft(() => amqp.drain()));
-    if (this.observer.isDeceived) return;
-    checkAmqpSafety(amqp.history, { areClocksSteady: this.tally.faults["clock rate"] === undefined });
-    if (isDrained || !mustServe || mayHaveHalted(this.#managers())) return;
-    if (!hasProgressed) throw this.#timeout(`AMQP clients see new ${left.join(", ")}`);
-    throw findUnfinished(amqp.history) ?? this.#timeout(`AMQP clients leave nothing behind (${left.join("; ")})`);
   }
 
-  async #reachGoals(goals: Iterable<readonly [string, () => readonly string[]]> | undefined, mustServe: boolean): Promise<void> {
+  async #reachGoals(goals: Iterable<Goal> | undefined, mustServe: boolean): Promise<void> {
     for (const [claim, obstacles] of goals ?? []) {
       if (await this.#until(() => obstacles().length === 0, mustServe ? SETTLE_MS : SETTLE_MS / 8)) continue;
       if (!mustServe || mayHaveHalted(this.#managers())) return;

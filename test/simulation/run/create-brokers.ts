@@ -1,4 +1,3 @@
-import { ROCKETMQ_FLAGS } from "../../protocols/rocketmq/simulation/rocketmq-plan.js";
 import type { BrokerKeeper } from "./broker-keeper.js";
 import type { ClusterSimulation } from "./cluster-simulation.js";
 import { SimBroker } from "./sim-broker.js";
@@ -24,8 +23,8 @@ export function createBrokers({ world, network, plan, observer }: ClusterSimulat
         // A group that expired would process its records again.
         keepsGroups: plan.transactions !== undefined || plan.compaction !== undefined,
         compactionMemoryBytes: plan.compaction?.memoryBytes,
-        listeners: (["amqp", "mqtt", "rocketmq"] as const).filter((protocol) => plan[protocol] !== undefined),
-        flags: { ...(plan.rocketmq && ROCKETMQ_FLAGS), ...plan.tiers?.flags },
+        listeners: plan.protocol === undefined ? [] : [plan.protocol.name],
+        flags: { ...plan.protocol?.flags, ...plan.tiers?.flags },
         openTierStore: store && ((process) => store.open(process)),
         observer,
         onDeath: (broker) => keeper().startSoon(broker),

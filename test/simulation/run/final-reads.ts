@@ -34,14 +34,14 @@ export class FinalReads {
     const { plan, compaction, recorder } = this.#simulation;
     // Retention also trims the added partitions of the compacted topic, which brings them into the history.
     for (const partition of compaction?.observer.ends.keys() ?? []) recorder.deleted(`${plan.compaction?.topic.name}/${partition}`);
-    // The same holds for the topics of AMQP queues, which have their own checks.
-    for (const { name } of plan.amqp?.queues ?? []) recorder.deleted(`${name}/0`);
+    // The same holds for the queues of a protocol, which have their own checks.
+    if (plan.protocol?.areTopicsQueues) for (const name of plan.protocol.topics ?? []) recorder.deleted(`${name}/0`);
     for (const [topic, partitions] of this.#topics) {
       for (let partition = 0; partition < partitions; partition++) {
         const name = `${topic}/${partition}`;
         const read = this.#reads.get(name);
-        // The sends of a run with `--jobs` or `--rocketmq` are not in the history.
-        if (read === undefined || (plan.jobs ?? plan.rocketmq) !== undefined) this.#simulation.recorder.deleted(name);
+        // The sends of a run with `--jobs`, and those of a protocol's clients, are not in the history.
+        if (read === undefined || plan.jobs !== undefined || plan.protocol?.writesPlannedTopics) this.#simulation.recorder.deleted(name);
         else this.#simulation.recorder.finalRead(read);
       }
     }

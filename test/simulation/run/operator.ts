@@ -59,8 +59,9 @@ export class Operator {
   }
 
   transferLeadership(): void {
-    const queues = this.#options.plan.amqp?.queues ?? [];
-    const { name, partitions } = this.#random.pick(queues.map((queue) => ({ name: queue.name, partitions: 1 }))) ?? this.#topic();
+    const { topics = [], areTopicsQueues } = this.#options.plan.protocol ?? {};
+    const queues = areTopicsQueues ? topics : [];
+    const { name, partitions } = this.#random.pick(queues.map((queue) => ({ name: queue, partitions: 1 }))) ?? this.#topic();
     const [partition, to] = [this.#random.below(partitions), 1 + this.#random.below(this.#options.plan.brokers)];
     this.#do((quire) => quire.topic(name).transferLeader(partition, to));
   }

@@ -1,6 +1,5 @@
-import { withAmqp } from "../../protocols/amqp/simulation/amqp-plan.js";
-import { withMqtt } from "../../protocols/mqtt/simulation/mqtt-plan.js";
-import { withRocketmq } from "../../protocols/rocketmq/simulation/rocketmq-plan.js";
+import assert from "node:assert/strict";
+import { simulatedProtocols } from "../../support/installed/simulation.js";
 import type { World } from "../kernel/world.js";
 import { withCompaction } from "./compaction/compaction-plan.js";
 import { withJobs } from "./jobs/jobs-plan.js";
@@ -9,7 +8,11 @@ import { withQueues } from "./queues/queue-plan.js";
 import { withTiers } from "./tiers/tiers-plan.js";
 import { withTransactions } from "./transactions/transaction-plan.js";
 
-const WITH_CLIENTS = { amqp: withAmqp, mqtt: withMqtt, rocketmq: withRocketmq, compaction: withCompaction, jobs: withJobs };
+const WITH_CLIENTS = new Map([
+  ["compaction", withCompaction],
+  ["jobs", withJobs],
+  ...simulatedProtocols.map(({ name, withClients }) => [name, withClients] as const),
+]);
 
 export function planOf(world: World, options: PlanOptions): Plan {
   if (options.tiers !== true) return planOfClients(world, options);
@@ -19,11 +22,12 @@ export function planOf(world: World, options: PlanOptions): Plan {
 
 /** Draws the plan for the clients that the options select. */
 function planOfClients(world: World, options: PlanOptions): Plan {
-  const kind = (["amqp", "mqtt", "rocketmq", "compaction", "jobs"] as const).find((each) => options[each] === true);
+  const kind = options.protocol ?? (["compaction", "jobs"] as const).find((each) => options[each] === true);
   if (kind !== undefined) {
     const random = world.random(`${kind} plan`);
     const brokers = options.brokers ?? (random.oneIn(8) ? 4 + random.below(2) : 3);
-    return WITH_CLIENTS[kind](drawPlan(world.random("plan"), { ...options, pace: 1, brokers }), random);
+    const withClients = WITH_CLIENTS.get(kind) ?? assert.fail(`the simulation has no clients of ${kind}`);
+    return withClients(drawPlan(world.random("plan"), { ...options, pace: 1, brokers }), random);
   }
   if (options.queues !== true && options.transactions !== true) return drawPlan(world.random("plan"), options);
   // The timers of queue groups and transactions have no settings, so a slower pace would only add idle events.

@@ -2,14 +2,12 @@ import { KIB, MIB } from "../../../src/base/limits.js";
 import { quorumProblem } from "../../../src/base/topics/quorum-settings.js";
 import type { TopicSettings } from "../../../src/client/index.js";
 import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
-import type { AmqpPlan } from "../../protocols/amqp/simulation/amqp-plan.js";
-import type { MqttPlan } from "../../protocols/mqtt/simulation/mqtt-plan.js";
-import type { RocketmqPlan } from "../../protocols/rocketmq/simulation/rocketmq-plan.js";
 import type { CompactionPlan } from "./compaction/compaction-plan.js";
 import { FAULT_KINDS, type FaultKind, isDeceptive, isDestructive } from "./fault-kinds.js";
 import { drawGroups, type GroupPlan } from "./group-plan.js";
 import type { JobsPlan } from "./jobs/jobs-plan.js";
 import type { QueuesPlan } from "./queues/queue-plan.js";
+import type { ProtocolPlan } from "./simulated-protocol.js";
 import type { TiersPlan } from "./tiers/tiers-plan.js";
 import type { TransactionsPlan } from "./transactions/transaction-plan.js";
 
@@ -87,12 +85,8 @@ export interface Plan {
   readonly operations?: OperationsPlan;
   /** Set only in a run with `PlanOptions.compaction`. */
   readonly compaction?: CompactionPlan;
-  /** Set only in a run with `PlanOptions.amqp`. */
-  readonly amqp?: AmqpPlan;
-  /** Set only in a run with `PlanOptions.mqtt`. */
-  readonly mqtt?: MqttPlan;
-  /** Set only in a run with `PlanOptions.rocketmq`. */
-  readonly rocketmq?: RocketmqPlan;
+  /** Set only in a run with `PlanOptions.protocol`. */
+  readonly protocol?: ProtocolPlan;
   /** Set only in a run with `PlanOptions.jobs`. */
   readonly jobs?: JobsPlan;
   /** Set only in a run with `PlanOptions.tiers`. */
@@ -130,12 +124,8 @@ export interface PlanOptions {
   readonly operations?: boolean | undefined;
   /** Whether the clients use a compacted topic. */
   readonly compaction?: boolean | undefined;
-  /** Whether the clients speak AMQP. */
-  readonly amqp?: boolean | undefined;
-  /** Whether the clients speak MQTT. */
-  readonly mqtt?: boolean | undefined;
-  /** Whether the clients speak RocketMQ. */
-  readonly rocketmq?: boolean | undefined;
+  /** The name of the protocol that the clients speak instead of gRPC. */
+  readonly protocol?: string | undefined;
   /** Whether the clients use flows, results, job ids and limits for tenants. */
   readonly jobs?: boolean | undefined;
   /** Whether the cluster has an object store, and its topics are tiered. */

@@ -5,14 +5,9 @@ import { type RunningBroker, startBroker } from "../../../src/node/broker.js";
 import type { ReplicaManagerObserver } from "../../../src/node/create-replica-manager.js";
 import { resolve } from "../../../src/node/settings.js";
 import type { Config } from "../../../src/server/config/settings.js";
-// A broker loads its listener on demand. That takes real time, during which the simulated time would go on.
-import "../../../src/protocols/amqp/listener/amqp-listener.js";
-import "../../../src/protocols/mqtt/listener/mqtt-listener.js";
-import "../../../src/protocols/rocketmq/listener/rocketmq-listener.js";
+import type { InstalledRouting } from "../../support/installed/sim-broker.js";
+import "../../support/installed/sim-broker.js";
 import type { LocalReplicaManager } from "../../../src/core/replica/replica-manager.js";
-import type { AmqpRouting } from "../../../src/protocols/amqp/service/amqp-routing.js";
-import type { MqttParts } from "../../../src/protocols/mqtt/service/mqtt-parts.js";
-import type { MqttRouting } from "../../../src/protocols/mqtt/service/mqtt-routing.js";
 import type { RunningProtocol } from "../../../src/protocols/protocol.js";
 import type { Routing } from "../../../src/server/routing/routing.js";
 import { listenerFlags } from "../../../src/testing/broker-configs.js";
@@ -75,8 +70,7 @@ export class SimBroker {
   /** The machine is not in use: before its broker joins, and after its removal. */
   isOff: boolean;
   replicas: LocalReplicaManager | undefined;
-  /** With the parts of all protocols. */
-  routing: (AmqpRouting & MqttRouting<MqttParts>) | undefined;
+  routing: InstalledRouting | undefined;
   readonly #options: SimBrokerOptions;
   #config: Config;
   #running: RunningBroker | undefined;

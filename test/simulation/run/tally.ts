@@ -30,12 +30,8 @@ export interface Tally {
   /** The runs in the mode `within` in which a partition halted because its logs were in doubt. */
   halted: number;
   faults: Record<string, number>;
-  /** What AMQP clients have seen, such as confirms and redeliveries. */
-  amqp: Record<string, number>;
-  /** The same for MQTT devices. */
-  mqtt: Record<string, number>;
-  /** The same for RocketMQ clients. */
-  rocketmq: Record<string, number>;
+  /** What the clients of a protocol have seen, such as confirms and redeliveries. */
+  protocol: Record<string, number>;
   /** The same for a run with `--jobs`. */
   jobs: Record<string, number>;
   /** The requests and the faults of the object store. */
@@ -66,16 +62,13 @@ export const emptyTally = (): Tally => ({
   elections: 0,
   halted: 0,
   faults: {},
-  amqp: {},
-  mqtt: {},
-  rocketmq: {},
+  protocol: {},
   jobs: {},
   tiers: {},
 });
 
 export function addTally(to: Tally, more: Tally): void {
-  for (const key of Object.keys(more) as (keyof Tally)[])
-    if (key !== "faults" && key !== "amqp" && key !== "mqtt" && key !== "rocketmq" && key !== "jobs" && key !== "tiers") to[key] += more[key];
-  for (const key of ["faults", "amqp", "mqtt", "rocketmq", "jobs", "tiers"] as const)
+  for (const key of Object.keys(more) as (keyof Tally)[]) if (key !== "faults" && key !== "protocol" && key !== "jobs" && key !== "tiers") to[key] += more[key];
+  for (const key of ["faults", "protocol", "jobs", "tiers"] as const)
     for (const [kind, count] of Object.entries(more[key])) to[key][kind] = (to[key][kind] ?? 0) + count;
 }

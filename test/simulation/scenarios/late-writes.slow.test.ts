@@ -1,14 +1,17 @@
 /** Writes that are under way while their topic is deleted and created again. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Topic } from "../../../src/client/index.js";
 import { append } from "../../../src/server/routing/append.js";
 import { encodeRecords } from "../../../src/server/routing/encode-batch.js";
+import { ownSessionCall } from "../../../src/server/routing/streams/own-session-call.js";
 import { write } from "../../../src/server/routing/streams/write.js";
-import { call } from "../../protocols/amqp/scenarios/stored-queue-support.js";
-import { cutOff } from "../../protocols/amqp/scenarios/temporary-queue-support.js";
 import type { SimBroker } from "../run/sim-broker.js";
+import { cutOff } from "./cut-off.js";
 import { Scenario, SECOND_MS } from "./scenario.js";
+
+const call = ownSessionCall();
 
 const records = [{ value: Buffer.from("1"), headers: [] }];
 

@@ -1,49 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Metadata } from "@grpc/grpc-js";
 import { QuireError } from "../../../src/base/errors.js";
-import { logIndex } from "../../../src/base/ids.js";
 import { MIB } from "../../../src/base/limits.js";
-import { IdMode, type JobOptions, NO_JOB_OPTIONS } from "../../../src/base/queues/job-options.js";
+import { IdMode } from "../../../src/base/queues/job-options.js";
 import { EntryKind } from "../../../src/base/records/entry-kind.js";
 import type { ProduceResult } from "../../../src/core/broker/data-plane-port.js";
-import { partsOf } from "../../../src/core/broker/formats/merged-index.js";
 import { activeProducers } from "../../../src/core/broker/transactions/participant/active-producers.js";
-import { offerKafkaBatch } from "../../../src/protocols/kafka/listener/records/offer-kafka-batch.js";
-import { Code, Encoding, MessageType, messagingService } from "../../../src/protocols/rocketmq/listener/messages.js";
-import { callUnary } from "../../../src/wire/call.js";
-import { ScenarioQueue } from "../../protocols/amqp/scenarios/stored-queue-support.js";
-import { RawClient as AmqpClient } from "../../protocols/amqp/support/raw-client.js";
-import { prepareMqtt } from "../../protocols/mqtt/simulation/prepare-mqtt.js";
-import { RawClient as MqttClient } from "../../protocols/mqtt/support/raw-client.js";
-import { BASE_TIMESTAMP_MS, batchOf, headerOf } from "../../support/batches.js";
-import { kafkaBatch, kafkaRecord } from "../../support/kafka-records.js";
+import { batchOf, headerOf } from "../../support/batches.js";
+import { atLeader } from "./merged-batches.js";
 import { GROUP, numbers, Scenario, type ScenarioClient, SECOND_MS } from "./scenario.js";
 import { openSend, readValues, recordOf } from "./send-client.js";
-
-/** Writes directly to the leader, so that the batches of one turn meet. Each value has a producer of its own. */
-async function atLeader(scenario: Scenario, { topic }: ScenarioClient, queue?: ScenarioQueue) {
-  await scenario.until(() => scenario.leader);
-  await scenario.sleep(SECOND_MS);
-  const { leader } = queue ?? scenario;
-  const { dataPlane, view } = leader?.routing ?? assert.fail();
-  const replica = leader?.replicas?.get(view.topic(queue?.on().topic ?? topic.name)?.assignments[0]?.replicaSetId ?? assert.fail()) ?? assert.fail();
-  const send = (value: number, how?: Partial<JobOptions> | "kafka") =>
-    new Promise<ProduceResult>((resolve, reject) => {
-      const producerId = 100 + value;
-      const ofKafka = offerKafkaBatch(kafkaBatch([kafkaRecord(null, `${value}`, BASE_TIMESTAMP_MS)], { producer: [producerId, 3, 40] }));
-      const batch = how === "kafka" ? ofKafka : batchOf([`${value}`], { producerId });
-      const jobs = typeof how === "object" ? [{ position: 0, options: { ...NO_JOB_OPTIONS, ...how } }] : undefined;
-      dataPlane.produce({ topic: topic.name, partition: 0, acks: "quorum", timeoutMs: 5_000, batch, jobs }, (outcome) =>
-        outcome instanceof Error ? reject(outcome) : resolve(outcome),
-      );
-    });
-  const partCounts = async (): Promise<number[]> => {
-    const frames = await replica.log.read(logIndex(1), replica.log.lastIndex, MIB, "whole");
-    return frames.filter(({ kind }) => kind === EntryKind.records).map((frame) => partsOf(frame).length);
-  };
-  return { replica, send, partCounts };
-}
 
 const outcomeOf = ({ baseOffset, duplicates = [] }: ProduceResult): string =>
   [baseOffset, ...duplicates.map(({ originalOffset }) => originalOffset)].join(" repeats ");
@@ -112,54 +78,3 @@ test("the jobs that the writers of several brokers send share entries", () =>
       numbers(150),
     );
   }));
-
-type Publisher = (ports: ReturnType<Scenario["network"]["portsOf"]>, host: string, topic: string) => Promise<(body: string) => unknown>;
-
-const PUBLISHERS: Record<"amqp" | "mqtt" | "rocketmq", Publisher> = {
-  async amqp({ connectSocket }, host, queue) {
-    const client = new AmqpClient(connectSocket(`${host}:5672`));
-    await client.open();
-    await client.call(1, "channel.open");
-    return (body) => client.publish(1, body, { routingKey: queue, properties: { expiration: "600000" } });
-  },
-  async mqtt({ connectSocket }, host) {
-    const client = new MqttClient(connectSocket(`${host}:1883`));
-    await client.connect({ clientId: host });
-    return (body) => client.publish("devices/a", body, { qos: 0, retain: true });
-  },
-  async rocketmq({ dial }, host, name) {
-    const channel = dial(`${host}:8081`, {});
-    const metadata = new Metadata();
-    metadata.set("x-mq-client-id", host);
-    return async (body) => {
-      const systemProperties = { messageId: body, messageType: MessageType.NORMAL, bodyEncoding: Encoding.IDENTITY };
-      const { status } = await callUnary(
-        channel,
-        messagingService.SendMessage,
-        { messages: [{ topic: { name }, body: Buffer.from(body), systemProperties }] },
-        { metadata },
-      );
-      assert.equal(status?.code, Code.OK, status?.message);
-    };
-  },
-};
-
-for (const protocol of ["amqp", "mqtt", "rocketmq"] as const) {
-  test(`the messages of ${protocol} clients at several brokers share entries`, () =>
-    Scenario.run(
-      async (scenario, client) => {
-        const topic = client.topic.name;
-        if (protocol === "mqtt") await prepareMqtt(scenario.brokers, { filter: "devices/#", topic, partitions: 0 }, 1);
-        const queue = protocol === "amqp" ? await ScenarioQueue.declare(scenario, topic) : undefined;
-        const { replica, partCounts } = await atLeader(scenario, client, queue);
-        const publishers = await Promise.all(
-          scenario.brokers.map(({ machine }) => PUBLISHERS[protocol](scenario.network.portsOf(client.process), machine.name, topic)),
-        );
-        await Promise.all(numbers(150).map((value) => scenario.sleep(0.3 * value).then(() => publishers[value % 3]?.(`${value}`))));
-        await scenario.until(() => replica.log.endOffset === 150);
-        assert.ok((await partCounts()).some((count) => count > 1));
-      },
-      {},
-      { listeners: [protocol] },
-    ));
-}

@@ -1,20 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KIB, MIB } from "../../../src/base/limits.js";
-import { call, ScenarioQueue } from "../../protocols/amqp/scenarios/stored-queue-support.js";
-import { MqttScenario, persistent } from "../../protocols/mqtt/support/mqtt-scenario.js";
+import { MIB } from "../../../src/base/limits.js";
 import { assertBetween, GROUP, MINUTE_MS, numbers } from "./scenario.js";
+import { beginOutage, LARGE } from "./tier-outage.js";
 import { onTierStage, type TierStage } from "./tier-stage.js";
 
-const LARGE = "x".repeat(128 * KIB);
 const sorted = (values: readonly number[]): number[] => values.toSorted((a, b) => a - b);
 const readsOf = ({ store }: TierStage): number => store.requests.filter(({ verb, key }) => verb === "get" && key.endsWith(".log")).length;
-
-/** Lets each request fail after a time. Returns a function that ends the outage. */
-function beginOutage({ store }: TierStage, latencyMs = 5): () => void {
-  Object.assign(store, { latencyMs, faultOf: () => "down" });
-  return () => void Object.assign(store, { latencyMs: 5, faultOf: () => undefined });
-}
 
 for (const [fault, latencyMs] of Object.entries({ fails: 5, hangs: 20_000 })) {
   test(`while the store ${fault}, only groups without order run their local jobs, and afterwards each job has run once`, () =>
@@ -95,60 +87,3 @@ test("compaction leaves a failing store alone for a while", () =>
     await stage.scenario.sleep(20_000);
     assert.equal(readsOf(stage) - before, 1);
   }));
-
-test("the byte limit of an AMQP queue counts the messages in the store, but no publisher waits for its outage", () =>
-  onTierStage(async (stage) => {
-    const { scenario, quire, store } = stage;
-    const queue = await ScenarioQueue.declare(scenario, "q", { "x-max-length-bytes": 20 * LARGE.length, "x-overflow": "reject-publish" });
-    const message = { exchange: "", routingKey: "q", properties: {}, body: Buffer.from(LARGE) };
-    const isAccepted = async () => [...(await queue.on().publish([{ message, delayMs: 0 }], call))].length === 0;
-    const failOver = async () => {
-      const former = queue.leader;
-      former?.process?.die();
-      await scenario.until(() => queue.leader);
-      return former;
-    };
-    await quire.topic(queue.on().topic ?? "").update({ settings: { segmentBytes: MIB, localRetentionMs: 1_000 } });
-    for (const _ of numbers(20)) assert.ok(await isAccepted());
-    await scenario.sleep(10_000);
-    store.latencyMs = 400;
-    const former = await failOver();
-    assert.ok(!(await isAccepted()));
-    former?.start();
-    await scenario.sleep(5_000);
-    beginOutage(stage);
-    await failOver();
-    assert.ok(await isAccepted());
-    assert.equal((await queue.on().count(call)).ready, 21);
-  }));
-
-test("during an outage, a new MQTT subscription gets live messages from a new leader, and old messages wait", () =>
-  onTierStage(
-    async (stage) => {
-      const { scenario, quire, topic, offloaded } = stage;
-      const mqtt = new MqttScenario(scenario, stage);
-      await quire.mqtt().map("a/#", topic.name);
-      const away = await mqtt.raw(1, persistent("away"));
-      await away.subscribe("a/b", { qos: 1 });
-      await away.publish("a/kept", "kept", { qos: 1, retain: true });
-      await scenario.sleep(1_000);
-      away.close();
-      for (const value of numbers(12)) await topic.send(value, { key: value < 2 ? "a/b" : "foreign", headers: { padding: value < 2 ? "" : LARGE } });
-      await offloaded(4);
-      const end = beginOutage(stage);
-      const nodeId = scenario.leader?.nodeId;
-      await scenario.failOver();
-      await scenario.sleep(5_000);
-      const [back, fresh] = [await mqtt.raw(nodeId, persistent("away")), await mqtt.raw(nodeId)];
-      await fresh.subscribe("a/b", { qos: 1 });
-      await topic.send(12, { key: "a/b" });
-      assert.deepEqual([await mqtt.payloads(fresh), await mqtt.payloads(back)], [["12"], []]);
-      await fresh.subscribe("a/kept");
-      await scenario.sleep(20_000);
-      end();
-      assert.deepEqual(await mqtt.payloads(back), ["0", "1", "12"]);
-      assert.deepEqual(await mqtt.payloads(fresh), ["kept"]);
-    },
-    {},
-    { listeners: ["mqtt"] },
-  ));

@@ -1,45 +1,11 @@
 /** A lost cluster leaves its tiered store, and perhaps a backup. */
 
 import assert from "node:assert/strict";
-import { mock, test } from "node:test";
-import { systemClock, systemRandom } from "../../../src/base/system-ports.js";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { createBackup } from "../../../src/tools/backup/create-backup.js";
-import { Destination } from "../../../src/tools/backup/destination.js";
-import { planRestore } from "../../../src/tools/backup/restore-plan.js";
-import { pointAt } from "../../../src/tools/backup/restore-point.js";
-import { runRestore } from "../../../src/tools/backup/run-restore.js";
-import { MemoryStore } from "../../core/object-store/memory-store.js";
-import { halfProducer } from "../../protocols/rocketmq/support/half-producer.js";
-import { RawClient } from "../../protocols/rocketmq/support/raw-client.js";
+import { test } from "node:test";
 import { GROUP, numbers } from "./scenario.js";
+import { newBackups } from "./tier-backups.js";
 import type { TierStage } from "./tier-stage.js";
 import { attach, lostAfter, successor, upload, valuesOf } from "./tier-successor.js";
-
-const { signal } = new AbortController();
-
-function newBackups() {
-  const destination = new Destination(new MemoryStore());
-  const choices = { topics: [], renames: new Map(), stateKinds, replicasMax: undefined, groups: true, access: true };
-  return {
-    /** The command gets the simulated ports in place of the system's. */
-    async backUp({ quire, process: { clock, random } }: TierStage): Promise<void> {
-      const mocks = (["wallMs", "monotonicMs", "every", "after"] as const).map((name) => mock.method(systemClock, name, clock[name].bind(clock)));
-      const uuid = mock.method(systemRandom, "uuid", () => random.uuid());
-      try {
-        await createBackup(quire, destination, { topics: [], full: false, stateKinds, signal });
-      } finally {
-        for (const each of [...mocks, uuid]) each.mock.restore();
-      }
-    },
-    /** Returns the warnings. */
-    async restore({ quire }: TierStage): Promise<string> {
-      const plan = await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices);
-      await runRestore(quire, destination, plan, { signal });
-      return String(plan.warnings);
-    },
-  };
-}
 
 /** Returns the jobs that run within three seconds. Negative ones fail. */
 async function work({ topic, scenario }: TierStage, group = GROUP): Promise<number[]> {
@@ -143,22 +109,4 @@ test("after two attachments, a group skips the jobs that it had cancelled or dra
     assert.deepEqual(await work(stage), numbers(5));
   };
   await successor(store, third, 3);
-});
-
-test("a half message that was committed after the backup cannot be committed again", async () => {
-  const { backUp, restore } = newBackups();
-  const producerOf = ({ scenario, process, topic }: TierStage) =>
-    halfProducer(new RawClient(scenario.network.portsOf(process).dial("b1:8081", {}), process.clock, { clientId: "raw" }), topic.name);
-  const ids: string[] = [];
-  const store = await lostAfter(async (stage) => {
-    const producer = producerOf(stage);
-    for (const value of [1, 2]) ids.push(await producer.send(value));
-    await backUp(stage);
-    await producer.end(ids[0] ?? "", "COMMIT").then(stage.uploaded);
-  });
-  await successor(store, async (stage) => {
-    await attach(stage).then(() => restore(stage));
-    for (const id of ids) await producerOf(stage).end(id, "COMMIT");
-    assert.deepEqual(await valuesOf(stage.topic), [1, 2]);
-  });
 });

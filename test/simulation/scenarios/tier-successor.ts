@@ -6,18 +6,22 @@ import { MemoryTierStore } from "../../support/memory-tier-store.js";
 import { onTierStage, type TierStage } from "./tier-stage.js";
 
 export type Script = (stage: TierStage) => Promise<void>;
-const listeners = ["rocketmq"] as const;
 const flags = { "tiering-upload-after-ms": "100ms", "retention-check-ms": "200ms" };
 
 /** Returns the store of a cluster that is lost at the end of `script`. */
-export async function lostAfter(script: Script, topic: CreateTopicOptions = {}, store = new MemoryTierStore()): Promise<MemoryTierStore> {
+export async function lostAfter(
+  script: Script,
+  topic: CreateTopicOptions = {},
+  store = new MemoryTierStore(),
+  listeners: readonly string[] = [],
+): Promise<MemoryTierStore> {
   await onTierStage(script, topic, { store, flags, listeners });
   store.faultOf = () => undefined;
   return store;
 }
 
 /** Runs another cluster, without topics. */
-export const successor = (store: MemoryTierStore, script: Script, seed = 2) =>
+export const successor = (store: MemoryTierStore, script: Script, seed = 2, listeners: readonly string[] = []) =>
   onTierStage((stage) => stage.topic.delete().then(() => script(stage)), {}, { store, flags, listeners, seed });
 
 export const attach = ({ quire }: TierStage, choices: Partial<AttachChoices> = {}, validateOnly = false) =>

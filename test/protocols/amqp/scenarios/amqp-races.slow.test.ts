@@ -1,15 +1,17 @@
 /** Messages and consumers that race with changes of the topology. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QueueLeaders } from "../../../../src/protocols/amqp/service/stored/queue-leaders.js";
 import { amqpOf } from "../../../../src/protocols/amqp/state/local-amqp.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
+import { cutOff } from "../../../simulation/scenarios/cut-off.js";
 import { numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
 import type { RawClient } from "../support/raw-client.js";
 import { at, exchangeSpec, messageTo, toQueue } from "../support/specs.js";
 import { connectAmqp } from "./connect-amqp.js";
 import { call, ScenarioQueue } from "./stored-queue-support.js";
-import { cutOff, ScenarioConnection } from "./temporary-queue-support.js";
+import { ScenarioConnection } from "./temporary-queue-support.js";
 
 const by = { call, connection: undefined };
 const MESSAGES = [{ message: messageTo(""), delayMs: 0 }];

@@ -65,13 +65,3 @@ export function connectToAll({ brokers, controller }: Scenario): [ScenarioConnec
   const [first, second, third] = [controller, ...brokers.filter((broker) => broker !== controller)] as [SimBroker, SimBroker, SimBroker];
   return [new ScenarioConnection(first), new ScenarioConnection(second), new ScenarioConnection(third)];
 }
-
-/** Blocks the network between one broker and the others, until the returned function is called. */
-export function cutOff({ network, brokers }: Scenario, broker: SimBroker, from = brokers): () => void {
-  const others = from.filter((other) => other !== broker).map(({ machine }) => machine.name);
-  const links = others.flatMap((other) => [network.link(broker.machine.name, other), network.link(other, broker.machine.name)]);
-  for (const link of links) link.block("all");
-  return () => {
-    for (const link of links) link.unblock();
-  };
-}

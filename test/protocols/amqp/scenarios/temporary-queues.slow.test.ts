@@ -1,12 +1,14 @@
 /** The relay of temporary queues and the grants of their names, under faults. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuireError } from "../../../../src/base/errors.js";
 import { MIB } from "../../../../src/base/limits.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
+import { cutOff } from "../../../simulation/scenarios/cut-off.js";
 import { assertBetween, numbers, Scenario, SECOND_MS } from "../../../simulation/scenarios/scenario.js";
 import { call } from "./stored-queue-support.js";
-import { connectToAll, cutOff, ScenarioConnection, VHOST } from "./temporary-queue-support.js";
+import { connectToAll, ScenarioConnection, VHOST } from "./temporary-queue-support.js";
 
 const SHARED = { autoDelete: true };
 

@@ -1,8 +1,7 @@
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
-import type { World } from "../../../simulation/kernel/world.js";
 import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 import { SimClient } from "../../../simulation/run/sim-client.js";
+import type { Ending, ProtocolClients, Surroundings } from "../../../simulation/run/simulated-protocol.js";
 import type { Tally } from "../../../simulation/run/tally.js";
 import { consume, poll } from "./amqp-consumers.js";
 import { AmqpHistory } from "./amqp-history.js";
@@ -10,17 +9,12 @@ import { type AmqpPlan, SHARED, SINGLE, WORK } from "./amqp-plan.js";
 import { declareTopology, publishConfirmed, transact } from "./amqp-publishers.js";
 import { type AmqpContext, AmqpSession, type Phase } from "./amqp-session.js";
 import { BrokerContacts } from "./broker-contacts.js";
-import { findUnfinished } from "./check-amqp.js";
+import { checkAmqpSafety, findUnfinished } from "./check-amqp.js";
 import { Leftovers } from "./leftovers.js";
 import { holdLock, subscribe } from "./temporary-clients.js";
 
-export interface AmqpClientsOptions {
-  readonly world: World;
-  readonly network: SimNetwork;
+interface AmqpClientsOptions extends Surroundings {
   readonly plan: AmqpPlan;
-  readonly brokers: readonly SimBroker[];
-  /** The clients wait until the cluster serves. */
-  readonly isReady: () => boolean;
 }
 
 type Use = (session: AmqpSession, context: AmqpContext) => Promise<void>;
@@ -28,7 +22,7 @@ type Use = (session: AmqpSession, context: AmqpContext) => Promise<void>;
 const RECONNECT_MS = 200;
 
 /** All AMQP clients. Each uses one connection after the other, to any broker. */
-export class AmqpClients {
+export class AmqpClients implements ProtocolClients {
   readonly clients: readonly SimClient[];
   readonly history: AmqpHistory;
   /** Whether the exchanges and the stored queues exist. */
@@ -75,13 +69,30 @@ export class AmqpClients {
     for (const client of this.clients) client.start();
   }
 
+  /** Waits until every kind of client has succeeded again, then until the queues are empty and the brokers hold nothing of the clients. */
+  async settle({ until, timeout, mayBeHalted, isDeceived, areClocksSteady }: Ending): Promise<void> {
+    let left: string[] = [];
+    const isNothingLeft = (find: () => string[]): Promise<boolean> =>
+      until(() => {
+        left = find();
+        return left.length === 0;
+      });
+    const hasProgressed = await isNothingLeft(() => this.#missingProgress());
+    const isDrained = hasProgressed && (await isNothingLeft(() => this.#drain()));
+    if (isDeceived()) return;
+    checkAmqpSafety(this.history, { areClocksSteady });
+    if (isDrained || mayBeHalted()) return;
+    if (!hasProgressed) throw timeout(`AMQP clients see new ${left.join(", ")}`);
+    throw findUnfinished(this.history) ?? timeout(`AMQP clients leave nothing behind (${left.join("; ")})`);
+  }
+
   /** Returns the things that have not happened since the faults. A run therefore cannot pass without them. */
-  missingProgress(): string[] {
+  #missingProgress(): string[] {
     return Object.entries(this.#figures()).flatMap(([what, count]) => (count > (this.#atEndOfFaults?.[what] ?? 0) ? [] : [what]));
   }
 
   /** Lets the consumers empty the queues and leave, one step with each call. Returns what is still there. */
-  drain(): string[] {
+  #drain(): string[] {
     const unfinished = findUnfinished(this.history);
     const isEmpty = this.#leftovers.stored(({ ready, unacknowledged }) => ready + unacknowledged === 0).length === 0;
     this.#phase = isEmpty ? "idle" : "draining";
@@ -92,7 +103,7 @@ export class AmqpClients {
   }
 
   addTo(tally: Tally): void {
-    Object.assign(tally.amqp, this.#figures(), { "failovers under an open channel": this.#failovers });
+    Object.assign(tally.protocol, this.#figures(), { "failovers under an open channel": this.#failovers });
     if (this.#kills > 0) tally.faults["kill after a delivery"] = this.#kills;
   }
 

@@ -46,7 +46,7 @@ export interface PublisherPlan {
 const DAMAGED_DISKS_MAX = 1;
 
 /** Replaces the clients of a plan with AMQP clients. One plain producer stays, with less load, so that an ordinary topic shares the disks. */
-export function withAmqp(plan: Plan, random: RandomStream): Plan {
+export function withAmqp(plan: Plan, random: RandomStream): Plan & { readonly amqp: AmqpPlan } {
   const plain = plan.topics[0] as TopicPlan;
   const amqp: AmqpPlan = {
     queues: drawQueues(random),

@@ -1,8 +1,11 @@
-/** The parser of MQTT's packets. */
+/** The parsers of MQTT's packets and saved sessions. */
+
 import { QuireError } from "../../../../src/base/errors.js";
 import { MqttRefusal } from "../../../../src/protocols/mqtt/listener/reason-codes.js";
+import { checkPage } from "../../../../src/protocols/mqtt/state/sessions/backup/saved-rows.js";
 import type { Target } from "../../../fuzz/target.js";
 import { conversation, readAll } from "../listener/codec/client-packets.js";
+import { SAVED_ROWS } from "../support/saved-rows.js";
 
 function target(name: string, valid: readonly Buffer[], before: readonly Buffer[]): Target {
   function parse(bytes: Buffer): unknown {
@@ -19,3 +22,15 @@ export const mqttTargets: readonly Target[] = ([4, 5] as const).flatMap((version
   const [connect, others] = [conversation(version).slice(0, 1), conversation(version).slice(1)];
   return [target(`CONNECT of MQTT level ${version}`, connect, []), target(`packets of MQTT level ${version}`, others, connect)];
 });
+
+export const mqttBackupTargets: readonly Target[] = [
+  {
+    name: "a page of saved MQTT sessions",
+    valid: () => [Buffer.from(JSON.stringify(SAVED_ROWS))],
+    parse: (bytes) => {
+      checkPage(bytes.toString(), () => true);
+      return bytes;
+    },
+    refusals: ["INVALID_FIELD"],
+  },
+];

@@ -3,9 +3,10 @@ import type { IPublishPacket, Packet } from "mqtt-packet";
 import type { Timer } from "../../../../src/base/ports.js";
 import type { Qos } from "../../../../src/protocols/mqtt/model/message.js";
 import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
+import type { Complain } from "../../../simulation/checkers/violation.js";
 import { connectPacket, type PacketOf, publishPacket, RawClient } from "../support/raw-client.js";
 import { Inbox } from "./inbox.js";
-import type { Complain, MessageLedger, Publication, Published, Subscribed } from "./message-ledger.js";
+import type { MessageLedger, Publication, Published, Subscribed } from "./message-ledger.js";
 
 export const ALL_NAMES = "data/#";
 

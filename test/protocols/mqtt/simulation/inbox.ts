@@ -1,5 +1,5 @@
 import type { IPublishPacket } from "mqtt-packet";
-import type { Complain } from "./message-ledger.js";
+import type { Complain } from "../../../simulation/checkers/violation.js";
 
 interface Received {
   readonly payload: string;

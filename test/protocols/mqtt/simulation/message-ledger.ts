@@ -1,6 +1,5 @@
 import type { Qos } from "../../../../src/protocols/mqtt/model/message.js";
-
-export type Complain = (invariant: string, actual: string) => void;
+import type { Complain } from "../../../simulation/checkers/violation.js";
 
 /** Only one device publishes to each name, and no two messages have the same payload. */
 export interface Publication {

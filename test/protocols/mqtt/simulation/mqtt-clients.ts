@@ -1,12 +1,11 @@
 import type { RandomStream } from "../../../../src/testing/kernel/random-stream.js";
-import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
 import { Violation } from "../../../simulation/checkers/violation.js";
-import type { World } from "../../../simulation/kernel/world.js";
 import { moveLeader } from "../../../simulation/run/move-leader.js";
 import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 import { type ClientLife, SimClient, type SocketLife } from "../../../simulation/run/sim-client.js";
+import type { Ending, Goal, ProtocolClients, Surroundings } from "../../../simulation/run/simulated-protocol.js";
 import { stateComparer } from "../../../simulation/run/state-comparer.js";
+import type { Tally } from "../../../simulation/run/tally.js";
 import { Closed, RawClient } from "../support/raw-client.js";
 import { leftovers, mqttStateOf } from "./broker-states.js";
 import { Device } from "./device.js";
@@ -14,22 +13,15 @@ import { MessageLedger } from "./message-ledger.js";
 import { MAPPED, type MqttPlan } from "./mqtt-plan.js";
 import { prepareMqtt } from "./prepare-mqtt.js";
 
-export interface MqttClientsOptions {
-  readonly world: World;
-  readonly network: SimNetwork;
+interface MqttClientsOptions extends Surroundings {
   readonly plan: MqttPlan;
-  readonly brokers: readonly SimBroker[];
-  readonly onViolation: (violation: Violation) => void;
 }
-
-/** A claim about the end of a run, and a function that returns what is still in its way. */
-type Goal = readonly [claim: string, obstacles: () => string[]];
 
 const POLL_MS = 200;
 const COMPARE_MS = 500;
 
 /** All devices. Each uses one connection after the other, to any broker. */
-export class MqttClients {
+export class MqttClients implements ProtocolClients {
   readonly clients: readonly SimClient[];
   readonly ledger: MessageLedger;
   /** Whether the coordinators and the mapping exist. */
@@ -63,8 +55,16 @@ export class MqttClients {
     for (const client of this.clients) client.start();
   }
 
-  /** The caller waits for each goal before it takes the next one. The last messages and wills make a run fail in which nothing works. */
-  *goals(): Generator<Goal> {
+  settle(ending: Ending): Promise<void> {
+    return ending.reach(this.#goals());
+  }
+
+  addTo(tally: Tally): void {
+    Object.assign(tally.protocol, this.ledger.figures);
+  }
+
+  /** The last messages and wills make a run fail in which nothing works. */
+  *#goals(): Generator<Goal> {
     const { brokers } = this.#options;
     const devices = this.#devices;
     const publishers = devices.filter(({ plan }) => plan.willDelaySeconds !== undefined);

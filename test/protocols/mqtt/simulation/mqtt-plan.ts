@@ -21,7 +21,7 @@ export const MAPPED = { filter: "data/+/1", topic: "readings", partitions: 2 } a
 const DAMAGED_DISKS_MAX = 1;
 
 /** Replaces the clients of a plan with devices. One plain producer stays, with less load, so that an ordinary topic shares the disks. */
-export function withMqtt(plan: Plan, random: RandomStream): Plan {
+export function withMqtt(plan: Plan, random: RandomStream): Plan & { readonly mqtt: MqttPlan } {
   const device = (clientId: string, traits: Partial<DevicePlan>): DevicePlan => ({
     clientId,
     version: random.oneIn(3) ? 4 : 5,

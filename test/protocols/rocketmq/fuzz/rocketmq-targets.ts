@@ -1,15 +1,23 @@
-/** The parser for the login of a RocketMQ call. The input has the headers `x-mq-date-time` and `authorization`, each on a line. */
+/** The parsers for RocketMQ's logins, saved half messages and filters. */
+
 import { Metadata } from "@grpc/grpc-js";
+import { recordCodec } from "../../../../src/node/record-codec.js";
 import { secretOf } from "../../../../src/protocols/rocketmq/listener/credentials.js";
+import { filterOf } from "../../../../src/protocols/rocketmq/listener/filter.js";
+import { FilterType } from "../../../../src/protocols/rocketmq/listener/messages.js";
+import { decodeHalfPage } from "../../../../src/protocols/rocketmq/state/half-captures.js";
+import { parser, WHERE } from "../../../fuzz/filter-targets.js";
 import type { Target } from "../../../fuzz/target.js";
+import { halfMessage } from "../support/half-message.js";
 import { signedHeaders } from "../support/signed-headers.js";
 
 const KEY = { id: "5f1c9a7e20b4d836//Rocketmq", secret: "secret" };
 
-export const signatureTargets: readonly Target[] = [
+export const rocketmqTargets: readonly Target[] = [
   {
     name: "the signature of a RocketMQ call",
     valid: () => [0, "2027-02-01T07:59:00.5+08:00"].map((time) => Buffer.from(Object.values(signedHeaders(KEY, time)).join("\n"))),
+    // The input has the headers `x-mq-date-time` and `authorization`, each on a line.
     parse(bytes) {
       const lines = bytes.toString("latin1").split("\n", 2);
       // `Metadata.set` would refuse most damaged values.
@@ -17,5 +25,18 @@ export const signatureTargets: readonly Target[] = [
       return secretOf({ headers })?.().isSignedWith(KEY.secret);
     },
     refusals: ["CREDENTIALS_REFUSED"],
+  },
+  {
+    name: "a page of half messages",
+    valid: () => [Buffer.from(JSON.stringify([halfMessage(1)]))],
+    parse: (bytes) => decodeHalfPage(bytes, 0, recordCodec),
+    refusals: ["INVALID_FIELD"],
+  },
+];
+
+export const rocketmqFilterTargets: readonly Target[] = [
+  {
+    ...parser("an SQL filter of RocketMQ", "where", `${WHERE} OR 1 = 1 AND 3L < like /* a */ AND TAGS NOT CONTAINS '%' -- b`),
+    parse: (bytes) => filterOf({ type: FilterType.SQL, expression: bytes.toString() }),
   },
 ];

@@ -5,8 +5,8 @@ import type { SimProcess } from "../../../../src/testing/kernel/sim-process.js";
 import { callUnary, openBidi, openServerStream } from "../../../../src/wire/call.js";
 import type { UnaryMethod } from "../../../../src/wire/method.js";
 import type { Channel } from "../../../../src/wire/transport.js";
+import type { Complain } from "../../../simulation/checkers/violation.js";
 import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
-import type { Complain } from "../../mqtt/simulation/message-ledger.js";
 
 interface CallsOptions {
   readonly process: SimProcess;

@@ -2,15 +2,14 @@ import { DEAD_LETTER_HEADER } from "../../../../src/base/queues/dead-letter-head
 import { bytes, type ReceivedRecord } from "../../../../src/client/index.js";
 import { RocketmqHeader } from "../../../../src/protocols/rocketmq/listener/headers.js";
 import { deadLetterTopicOf, groupOf } from "../../../../src/protocols/rocketmq/listener/names.js";
-import type { SimNetwork } from "../../../../src/testing/network/sim-network.js";
+import type { Complain } from "../../../simulation/checkers/violation.js";
 import { Violation } from "../../../simulation/checkers/violation.js";
-import type { World } from "../../../simulation/kernel/world.js";
 import { moveLeader } from "../../../simulation/run/move-leader.js";
 import { ignoreRefusal } from "../../../simulation/run/queues/sim-worker.js";
-import type { SimBroker } from "../../../simulation/run/sim-broker.js";
 import { type ClientLife, SimClient, type SocketLife, timingOptions } from "../../../simulation/run/sim-client.js";
+import type { Ending, Goal, ProtocolClients, Surroundings } from "../../../simulation/run/simulated-protocol.js";
 import { stateComparer } from "../../../simulation/run/state-comparer.js";
-import type { Complain } from "../../mqtt/simulation/message-ledger.js";
+import type { Tally } from "../../../simulation/run/tally.js";
 import { leftovers, stateOf } from "./broker-states.js";
 import { RocketmqCalls } from "./rocketmq-calls.js";
 import { consume } from "./rocketmq-consumer.js";
@@ -19,12 +18,8 @@ import { RETRY_MS, type RocketmqLife, type RocketmqRun } from "./rocketmq-life.j
 import { LETTERS, type RocketmqGroup, type RocketmqPlan, TOPIC } from "./rocketmq-plan.js";
 import { produce } from "./rocketmq-producer.js";
 
-interface RocketmqClientsOptions {
-  readonly world: World;
-  readonly network: SimNetwork;
+interface RocketmqClientsOptions extends Surroundings {
   readonly plan: RocketmqPlan;
-  readonly brokers: readonly SimBroker[];
-  readonly onViolation: (violation: Violation) => void;
 }
 
 const PRODUCERS = ["producer1", "producer2"];
@@ -36,7 +31,7 @@ const CHANNEL = { "grpc.max_reconnect_backoff_ms": 2_000, "grpc.keepalive_time_m
 const resourceOf = ({ name }: RocketmqGroup) => ({ name, resourceNamespace: "" });
 
 /** Two producers, two consumers for each group, and a Quire client that prepares the groups and reads the log and the dead letters. */
-export class RocketmqClients {
+export class RocketmqClients implements ProtocolClients {
   readonly clients: readonly SimClient[];
   readonly ledger: RocketmqLedger;
   /** Whether the prepared groups exist. */
@@ -67,8 +62,16 @@ export class RocketmqClients {
     for (const client of this.clients) client.start();
   }
 
-  /** The caller waits for each goal before it takes the next one. The last messages make a run fail in which nothing works. */
-  *goals(): Generator<readonly [claim: string, obstacles: () => string[]]> {
+  settle(ending: Ending): Promise<void> {
+    return ending.reach(this.#goals());
+  }
+
+  addTo(tally: Tally): void {
+    Object.assign(tally.protocol, this.ledger.figures);
+  }
+
+  /** The last messages make a run fail in which nothing works. */
+  *#goals(): Generator<Goal> {
     const { brokers, plan } = this.#options;
     const { sending } = this.#run;
     yield ["every call is answered", () => [...sending]];

@@ -1,4 +1,4 @@
-import type { Complain } from "../../mqtt/simulation/message-ledger.js";
+import type { Complain } from "../../../simulation/checkers/violation.js";
 import type { Answer, Delivery, GroupRules, Sent } from "./rocketmq-history.js";
 
 interface LedgerOptions {

@@ -45,7 +45,7 @@ const BY_SQL: Choice = {
 };
 
 /** Replaces the clients of a plan. All kinds of messages share one topic. */
-export function withRocketmq(plan: Plan, random: RandomStream): Plan {
+export function withRocketmq(plan: Plan, random: RandomStream): Plan & { readonly rocketmq: RocketmqPlan } {
   // Only a trimmed log has a snapshot. A group that begins late would miss its records.
   const retention = random.oneIn(2) ? { segmentAgeMs: 1_000 + random.below(1_000), retentionMs: 1_000 + random.below(2_000) } : undefined;
   const topic = { ...(plan.topics[0] as TopicPlan), name: TOPIC, retention };

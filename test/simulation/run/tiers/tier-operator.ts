@@ -1,23 +1,16 @@
 import { QuireError } from "../../../../src/client/index.js";
-import { DEFAULT_MQTT_TOPIC } from "../../../../src/protocols/mqtt/model/mapping.js";
-import { MAPPED } from "../../../protocols/mqtt/simulation/mqtt-plan.js";
 import type { ClusterSimulation } from "../cluster-simulation.js";
-import type { Plan } from "../plan.js";
 import { type ClientLife, SimClient } from "../sim-client.js";
 import type { TierObserver } from "./tier-observer.js";
 
 const NAME = "tiers";
 const RETRY_MS = 300;
 
-/** The topics that the clients of other protocols create, without tiering. */
-const protocolTopics = ({ amqp, mqtt }: Plan): string[] =>
-  mqtt === undefined ? (amqp?.queues.map(({ name }) => name) ?? []) : [DEFAULT_MQTT_TOPIC, MAPPED.topic];
-
 /** Returns a client that turns tiering off and on, and creates and deletes tiered topics. Its operations may fail. */
 export function tierOperator({ world, network, plan, addresses, operator, recorder }: ClusterSimulation, observer: TierObserver): SimClient {
   const random = world.random("tier operator");
-  const topics = [...plan.topics.map(({ name }) => name), ...protocolTopics(plan)];
-  const untiered = new Set(protocolTopics(plan));
+  const untiered = new Set(plan.protocol?.topics);
+  const topics = [...plan.topics.map(({ name }) => name), ...untiered];
   const logFailure = (thrown: unknown): void => {
     if (!(thrown instanceof QuireError)) throw thrown;
     world.log(NAME, `operation fails: ${thrown.reason}: ${thrown.message}`);

@@ -1,0 +1,20 @@
+import type { ProtocolPlan, SimulatedProtocol } from "../../../simulation/run/simulated-protocol.js";
+import { AmqpClients } from "./amqp-clients.js";
+import { withAmqp } from "./amqp-plan.js";
+
+const name = "amqp";
+
+export const amqpSimulation: SimulatedProtocol = {
+  name,
+  help: "Clients speak AMQP 0-9-1, with stored and temporary queues",
+  withClients(general, random) {
+    const { amqp, ...plan } = withAmqp(general, random);
+    const protocol: ProtocolPlan = {
+      name,
+      topics: amqp.queues.map((queue) => queue.name),
+      areTopicsQueues: true,
+      createClients: (surroundings) => new AmqpClients({ ...surroundings, plan: amqp }),
+    };
+    return { ...plan, protocol };
+  },
+};

@@ -1,0 +1,20 @@
+import { test } from "node:test";
+import { assertMerged } from "../../../simulation/scenarios/merged-batches.js";
+import { Scenario } from "../../../simulation/scenarios/scenario.js";
+import { prepareMqtt } from "../simulation/prepare-mqtt.js";
+import { RawClient as MqttClient } from "../support/raw-client.js";
+
+test("the messages of mqtt clients at several brokers share entries", () =>
+  Scenario.run(
+    async (scenario, client) => {
+      const { name } = client.topic;
+      await prepareMqtt(scenario.brokers, { filter: "devices/#", topic: name, partitions: 0 }, 1);
+      await assertMerged(scenario, client, async ({ connectSocket }, host) => {
+        const raw = new MqttClient(connectSocket(`${host}:1883`));
+        await raw.connect({ clientId: host });
+        return (body) => raw.publish("devices/a", body, { qos: 0, retain: true });
+      });
+    },
+    {},
+    { listeners: ["mqtt"] },
+  ));

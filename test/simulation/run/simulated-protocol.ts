@@ -1,0 +1,66 @@
+/** What the simulation needs to run the clients of a protocol. The protocols are listed in test/support/installed. */
+import type { RandomStream } from "../../../src/testing/kernel/random-stream.js";
+import type { SimNetwork } from "../../../src/testing/network/sim-network.js";
+import type { Violation } from "../checkers/violation.js";
+import type { World } from "../kernel/world.js";
+import type { Plan } from "./plan.js";
+import type { SimBroker } from "./sim-broker.js";
+import type { SimClient } from "./sim-client.js";
+import type { Tally } from "./tally.js";
+
+export interface SimulatedProtocol {
+  /** The name of its listener, and of its option of `npm run sim`. */
+  readonly name: string;
+  readonly help: string;
+  /** Replaces the clients of a plan, and sets `Plan.protocol`. */
+  withClients(plan: Plan, random: RandomStream): Plan;
+}
+
+export interface ProtocolPlan {
+  readonly name: string;
+  /** Further settings of the brokers, by the names of their flags. */
+  readonly flags?: Readonly<Record<string, string>>;
+  /** The topics that the clients create, without tiering. */
+  readonly topics?: readonly string[];
+  /** Whether these topics are queues of one partition. The operator then moves their leaders instead of those of the plan's topics. */
+  readonly areTopicsQueues?: boolean;
+  /** Whether the clients write to the topics of the plan. Their sends are not in the history. */
+  readonly writesPlannedTopics?: boolean;
+  createClients(surroundings: Surroundings): ProtocolClients;
+}
+
+export interface Surroundings {
+  readonly world: World;
+  readonly network: SimNetwork;
+  readonly brokers: readonly SimBroker[];
+  /** Whether the cluster serves, and has the topics of the plan. */
+  readonly isReady: () => boolean;
+  readonly onViolation: (violation: Violation) => void;
+}
+
+export interface ProtocolClients {
+  readonly clients: readonly SimClient[];
+  /** The faults wait for this. */
+  readonly isReady: boolean;
+  faultsEnded(): void;
+  /** Lets the clients finish after the faults, and checks what they have seen. */
+  settle(ending: Ending): Promise<void>;
+  addTo(tally: Tally): void;
+}
+
+/** A claim about the end of a run, and a function that returns what is still in its way. */
+export type Goal = readonly [claim: string, obstacles: () => readonly string[]];
+
+/** The time after the faults. */
+export interface Ending {
+  /** Waits for one goal after the other. */
+  reach(goals: Iterable<Goal>): Promise<void>;
+  /** Returns false if the time is up before `condition` holds. */
+  until(condition: () => boolean): Promise<boolean>;
+  timeout(claim: string): Violation;
+  /** Whether the faults excuse a goal that is not reached. */
+  mayBeHalted(): boolean;
+  /** Whether a disk has reported a write that it did not make. */
+  isDeceived(): boolean;
+  readonly areClocksSteady: boolean;
+}

@@ -1,0 +1,35 @@
+import { mock } from "node:test";
+import { systemClock, systemRandom } from "../../../src/base/system-ports.js";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
+import { createBackup } from "../../../src/tools/backup/create-backup.js";
+import { Destination } from "../../../src/tools/backup/destination.js";
+import { planRestore } from "../../../src/tools/backup/restore-plan.js";
+import { pointAt } from "../../../src/tools/backup/restore-point.js";
+import { runRestore } from "../../../src/tools/backup/run-restore.js";
+import { MemoryStore } from "../../core/object-store/memory-store.js";
+import type { TierStage } from "./tier-stage.js";
+
+const { signal } = new AbortController();
+
+export function newBackups() {
+  const destination = new Destination(new MemoryStore());
+  const choices = { topics: [], renames: new Map(), stateKinds, replicasMax: undefined, groups: true, access: true };
+  return {
+    /** The command gets the simulated ports in place of the system's. */
+    async backUp({ quire, process: { clock, random } }: TierStage): Promise<void> {
+      const mocks = (["wallMs", "monotonicMs", "every", "after"] as const).map((name) => mock.method(systemClock, name, clock[name].bind(clock)));
+      const uuid = mock.method(systemRandom, "uuid", () => random.uuid());
+      try {
+        await createBackup(quire, destination, { topics: [], full: false, stateKinds, signal });
+      } finally {
+        for (const each of [...mocks, uuid]) each.mock.restore();
+      }
+    },
+    /** Returns the warnings. */
+    async restore({ quire }: TierStage): Promise<string> {
+      const plan = await planRestore(quire, destination, await pointAt(destination, Number.POSITIVE_INFINITY), choices);
+      await runRestore(quire, destination, plan, { signal });
+      return String(plan.warnings);
+    },
+  };
+}

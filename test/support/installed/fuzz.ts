@@ -1,0 +1,19 @@
+import type { Target } from "../../fuzz/target.js";
+import { amqpTargets } from "../../protocols/amqp/fuzz/amqp-targets.js";
+import { mqttBackupTargets, mqttTargets } from "../../protocols/mqtt/fuzz/mqtt-targets.js";
+import { rocketmqFilterTargets, rocketmqTargets } from "../../protocols/rocketmq/fuzz/rocketmq-targets.js";
+
+/** The parsers of the protocols whose work is counted too. */
+// biome-ignore format: one line for each protocol
+export const linearProtocolTargets: readonly Target[] = [
+  ...amqpTargets,
+  ...mqttTargets,
+  ...rocketmqFilterTargets,
+];
+
+// biome-ignore format: one line for each protocol
+export const protocolTargets: readonly Target[] = [
+  ...linearProtocolTargets,
+  ...mqttBackupTargets,
+  ...rocketmqTargets,
+];

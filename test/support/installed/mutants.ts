@@ -1,0 +1,13 @@
+import { amqpMutants } from "../../protocols/amqp/simulation/amqp-mutants.js";
+import { mqttMutants } from "../../protocols/mqtt/simulation/mqtt-mutants.js";
+import { halfMessageMutants as rocketmqHalfMutants } from "../../protocols/rocketmq/simulation/half-message-mutants.js";
+import { rocketmqMutants } from "../../protocols/rocketmq/simulation/rocketmq-mutants.js";
+import type { Mutant } from "../../simulation/mutants/mutant.js";
+
+export const protocolMutants: readonly Mutant[] = [
+  // In the order of the report.
+  ...amqpMutants,
+  ...mqttMutants,
+  ...rocketmqMutants,
+  ...rocketmqHalfMutants,
+];
