@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type * as grpc from "@grpc/grpc-js";
 import { isReason } from "../../src/base/errors.js";
+import { isInstalled } from "../support/all-methods.js";
 import { InProcessCluster, STEADY_LEADERS } from "../support/in-process-cluster.js";
 import { detailsOf, encode, failure, type Message, PlainClient, type ProtoField, type ProtoType, requestTypeOf } from "./plain-client.js";
 import { until } from "./test-cluster.js";
@@ -265,7 +266,7 @@ const endOf = async (client: PlainClient): Promise<number> => {
 const hasProducer = ({ producer_id, batches }: Message): boolean =>
   Number(producer_id ?? 0) > 0 || (batches ?? []).some(({ batch }: Message) => Number(batch?.producer_id ?? 0) > 0);
 
-for (const [name, valid] of Object.entries(requests)) {
+for (const [name, valid] of Object.entries(requests).filter(([method]) => isInstalled(method))) {
   test(`${name} refuses an invalid value of any field with a reason, on any broker`, async () => {
     const method = `quire.v1.${name.split(" ")[0]}`;
     const [first] = clients;

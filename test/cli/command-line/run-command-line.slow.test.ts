@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { after, before, type TestContext, test } from "node:test";
-import { runCommandLine } from "../../../src/cli/command-line/run-command-line.js";
+import { after, before, test } from "node:test";
 import { NO_PROFILES, runQuire } from "../../support/run-quire.js";
+import { ran } from "./ran.js";
 
 const { XDG_CONFIG_HOME } = process.env;
 before(() => void Object.assign(process.env, NO_PROFILES));
@@ -9,24 +9,6 @@ after(() => {
   if (XDG_CONFIG_HOME === undefined) delete process.env["XDG_CONFIG_HOME"];
   else process.env["XDG_CONFIG_HOME"] = XDG_CONFIG_HOME;
 });
-
-/** Runs a command line in this process. Only for commands that end before they connect to a cluster. */
-async function ran(context: TestContext, args: readonly string[]): Promise<{ code: unknown; stdout: string; stderr: string }> {
-  const stdout = context.mock.method(console, "log", () => {});
-  const stderr = context.mock.method(console, "error", () => {});
-  // After a failed test, the test runner has set its own exit code.
-  const codeOfTests = process.exitCode;
-  process.exitCode = 0;
-  try {
-    await runCommandLine(args);
-    const written = (console: typeof stdout): string => console.mock.calls.map((call) => `${call.arguments.join(" ")}\n`).join("");
-    return { code: process.exitCode, stdout: written(stdout), stderr: written(stderr) };
-  } finally {
-    process.exitCode = codeOfTests;
-    stdout.mock.restore();
-    stderr.mock.restore();
-  }
-}
 
 test("errors of usage name the problem and the remedy", async (context) => {
   const claims: readonly (readonly [string[], RegExp])[] = [
@@ -128,54 +110,6 @@ test("the help of every command contains an example and the exit codes", async (
     assert.match(stdout, /Examples:/, command.join(" "));
     assert.match(stdout, /Exit codes:/, command.join(" "));
   }
-});
-
-test("the help of the program and of each group of commands lists all their commands", async (context) => {
-  const listed = async (...group: string[]): Promise<string[]> => {
-    const { stdout } = await ran(context, [...group, "--help"]);
-    return [...stdout.matchAll(new RegExp(`^  ${["quire", ...group].join(" ")} ([a-z-]+)`, "gm"))].map(([, name = ""]) => name);
-  };
-  assert.deepEqual(await listed(), [
-    "dev",
-    "init",
-    "server",
-    "topic",
-    "produce",
-    "consume",
-    "group",
-    "queue",
-    "flow",
-    "schedule",
-    "schema",
-    "transaction",
-    "half-message",
-    "amqp",
-    "mqtt",
-    "connection",
-    "cluster",
-    "broker",
-    "partition",
-    "move",
-    "export",
-    "apply",
-    "mirror",
-    "backup",
-    "restore",
-    "certs",
-    "top",
-    "login",
-    "logout",
-    "whoami",
-    "user",
-    "token",
-    "rule",
-    "quota",
-    "config",
-    "doctor",
-    "health",
-    "bench",
-  ]);
-  assert.deepEqual(await listed("group"), ["list", "describe", "reset", "delete"]);
 });
 
 test("every command refuses a misspelt environment variable", async (context) => {

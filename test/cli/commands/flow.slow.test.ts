@@ -2,15 +2,19 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
-import { sharedCluster } from "../../protocols/amqp/support/amqp-cluster.js";
+import { after, before, test } from "node:test";
+import { InProcessCluster, STEADY_LEADERS } from "../../support/in-process-cluster.js";
 import { ReusedQuire } from "../../support/reused-quire.js";
 
-const cluster = sharedCluster({ brokers: 1 });
+let cluster: InProcessCluster;
+before(async () => {
+  cluster = await InProcessCluster.start({ brokers: 1, flags: STEADY_LEADERS });
+});
+after(() => cluster[Symbol.asyncDispose]());
 const reused = new ReusedQuire();
 after(() => reused.close());
 
-const quire = (line: string, ...more: string[]) => reused.run([...line.split(" "), ...more, "--brokers", cluster().brokers.addresses.join()]);
+const quire = (line: string, ...more: string[]) => reused.run([...line.split(" "), ...more, "--brokers", cluster.addresses.join()]);
 
 test("a flow is sent from a file unless a value would change, and the advised command shows it as a tree", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quire-test-"));

@@ -4,14 +4,9 @@ import { appendFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { resolve } from "../../../src/node/settings.js";
 import { kafkaConfig } from "../../../src/protocols/kafka/model/kafka-settings.js";
-import { listenersOf } from "../../../src/server/config/listeners.js";
-import { readSettingsFile } from "../../../src/server/config/read-file.js";
 import { Workspace } from "../certs/workspace.js";
-
-const fileOf = (space: Workspace, nodeId: number): string => join(space.root, `broker-${nodeId}`, "quire.yaml");
-const configOf = (space: Workspace, nodeId: number) => resolve({ file: readSettingsFile(fileOf(space, nodeId)) }).config;
+import { configOf, fileOf } from "./config-of.js";
 
 test("a new machine gets the settings of the cluster with its own identity, and a refusal writes nothing", async () => {
   using space = new Workspace();
@@ -45,16 +40,4 @@ test("a new machine gets the settings of the cluster with its own identity, and 
 
   rmSync(join(space.root, "broker-4"), { recursive: true });
   assert.equal(JSON.parse(await space.succeed("broker", "add", "e", "--rack", "west", "--json")).nodeId, 5, "a moved folder does not free its id");
-});
-
-test("a broker on this machine gets the next ports, and no file of another broker", async () => {
-  using space = new Workspace();
-  await space.succeed("init", "localhost", "localhost", "localhost", "--mqtt");
-  assert.match(await space.refusal("broker", "add", "localhost", "--port", "9702"), /another broker has/);
-  await space.succeed("broker", "add", "localhost");
-  const added = configOf(space, 4);
-  const { listen, peerListen, http } = added;
-  const mqtt = listenersOf(added).find(({ name }) => name === "mqtt");
-  assert.deepEqual([listen, peerListen, http.listen, mqtt?.listen], ["localhost:9704", "localhost:9804", "localhost:9604", "localhost:1886"]);
-  assert.doesNotMatch(space.read("broker-4/quire.yaml"), /broker-1/);
 });

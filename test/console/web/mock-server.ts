@@ -7,7 +7,6 @@ import { extname, join } from "node:path";
 import type { BrokerStatistics, ConnectionPage, TransactionList } from "../../../src/client/index.js";
 import type { Acknowledgement, ClusterAnswer, PlaygroundAnswer, ResetAnswer, SearchLine, SessionAnswer } from "../../../src/console/api/messages.js";
 import { SECURITY_HEADERS } from "../../../src/console/server/security-headers.js";
-import type { HalfMessagesAnswer } from "../../../src/protocols/rocketmq/web/rocketmq-answers.js";
 import { MockCluster, type Scenario } from "./mock-cluster.js";
 import { readQueues } from "./mock-queues.js";
 
@@ -29,7 +28,7 @@ export interface MockOptions {
   /** Default: the cluster has feature level 3. */
   readonly transactions?: TransactionList;
   /** The dead half messages of the topic `orders`. */
-  readonly halfMessages?: HalfMessagesAnswer["items"];
+  readonly halfMessages?: readonly object[];
   readonly connections?: ConnectionPage;
   /** The AMQP objects by their kind. */
   readonly amqp?: Readonly<Record<string, readonly object[]>>;

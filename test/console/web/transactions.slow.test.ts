@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { TransactionList } from "../../../src/client/index.js";
 import { withoutBrowser } from "../../support/browser.js";
 import { MARKUP } from "./mock-queues.js";
-import { NOW_MS, openConsole, PHONE } from "./open-console.js";
+import { openConsole, PHONE } from "./open-console.js";
 
 const options = { skip: withoutBrowser };
 
@@ -39,18 +39,4 @@ test("a cluster below feature level 4 shows the way to transactions, and no erro
   const { page } = await openConsole(t, "/transactions");
   await page.getByText("quire cluster upgrade").waitFor();
   assert.equal(await page.getByRole("button", { name: "Retry" }).count(), 0);
-});
-
-test("a half message is found through its topic, shown as text, and decided after a confirmation", options, async (t) => {
-  const message = { transactionId: "0-ab", messageId: "01A7", user: "shop", clientId: "", storedMs: NOW_MS, checks: 15, checksMax: 15, valueBytes: 900 };
-  const halfMessages = [{ ...message, state: "dead", preview: MARKUP + "x".repeat(800) } as const];
-  const { page, server } = await openConsole(t, "/transactions", { transactions, halfMessages }, PHONE);
-  await page.getByRole("table", { name: "Topics with half messages" }).getByRole("link", { name: "orders" }).click();
-  await page.getByRole("button", { name: "Discard 01A7" }).click();
-  await page.getByRole("dialog").getByText(MARKUP).waitFor();
-  assert.equal(await page.evaluate("document.documentElement.scrollWidth"), PHONE.viewport.width);
-  assert.deepEqual([await page.locator("img").count(), server.changes.length], [0, 0]);
-  await page.getByRole("button", { name: "Discard the message" }).click();
-  await page.getByText("The half message was discarded").waitFor();
-  assert.deepEqual(server.changes, [{ path: "topics/orders/half-messages/0-ab/discard", body: {} }]);
 });

@@ -5,27 +5,16 @@ import type { AccessRule } from "../../../src/base/access/access.js";
 import { authorOf } from "../../../src/base/access/authors.js";
 import { checkRuleNamesAtLevel } from "../../../src/base/access/rule-names.js";
 import { type Caller, ownCall } from "../../../src/base/call-context.js";
-import { covers, overlap } from "../../../src/protocols/mqtt/model/names.js";
 import { mayPublishAs, NameAccess } from "../../../src/server/security/name-access.js";
-import { allowsName, deniesPartOf, placeholdersOf } from "../../../src/server/security/name-rules.js";
 import { NO_QUOTA } from "../../../src/server/security/quotas/call-quota.js";
 import { guardsFixture } from "../listener/guards-fixture.js";
+import { allow, deny } from "./name-rule-examples.js";
 
 const TOPICS = { topicOf: () => "mqtt", sourcesOf: () => [{ topic: "mqtt" }] };
 
 const ADA: Caller = { principal: "ada", credential: "password", address: "" };
 const DEVICE: Caller = { principal: "device:sensors:ada", credential: "certificate", roles: ["device:sensors"], address: "" };
 const DENIED = { reason: "PERMISSION_DENIED" };
-
-const allow = (name: string, more: Partial<AccessRule> = {}): AccessRule => ({
-  principal: "user:*",
-  deny: false,
-  operation: "all",
-  resource: "mqtt",
-  name,
-  ...more,
-});
-const deny = (name: string, more: Partial<AccessRule> = {}): AccessRule => allow(name, { deny: true, ...more });
 
 function scene(...rules: AccessRule[]) {
   const { fixture, guards, counts } = guardsFixture();
@@ -39,21 +28,6 @@ function scene(...rules: AccessRule[]) {
 }
 
 const publishable = (access: NameAccess, ...names: string[]): string[] => names.filter((name) => access.mayPublish(name));
-
-test("rules match like filters, for all pairs of up to three levels", () => {
-  const longer = (stems: string[]): string[] =>
-    stems.flatMap((stem) => (stem.endsWith("#") ? [] : ["a", "b", "", "+", "#"].map((level) => `${stem}/${level}`)));
-  const first = ["a", "$b", "+", "#"];
-  const filters = [...first, ...longer(first), ...longer(longer(first))];
-  const values = placeholdersOf("ada", "c1");
-  for (const rule of filters) {
-    const [allowing, denying] = [[[allow(rule)]], [[deny(rule)]]];
-    for (const filter of filters) {
-      assert.equal(allowsName(allowing, "read", filter, values), covers(rule, filter), `${rule} covers ${filter}`);
-      if (!filter.startsWith("$")) assert.equal(deniesPartOf(denying, filter, values), overlap(rule, filter), `${rule} overlaps ${filter}`);
-    }
-  }
-});
 
 test("placeholders stand for the user and the client id, and decisions follow the rules", () => {
   const { namesOf, add } = scene(allow("up/%u/#", { operation: "write" }), allow("down/%c", { operation: "read" }));

@@ -72,7 +72,6 @@ test("every mistake is reported with its line", () => {
     ["schedules:\n  - name: a\n    topic: a\n    cron: daily", /f:4: /],
     ["queueGroups:\n  - name: a\n    topic: a\n    filter:\n      where: a ==", /f:5: filter.where/],
     ["rules:\n  - { principal: bob, operation: read, resource: topic, name: a }", /f:2: .*user:NAME/],
-    ["amqpQueues:\n  - { name: a, arguments: { x-message-ttl: 60.000 } }", /f:2: .*plain digits/],
     ["users:\n  - name: a\n    password: hunter22", /^(?!.*hunter).*f:3: .*passwordEnv or passwordFile/s],
   ];
   for (const [content, message] of mistakes) assert.throws(() => read(content), message);

@@ -1,43 +1,9 @@
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { runMirror } from "../../../src/cli/mirror/run-mirror.js";
-import type { Quire } from "../../../src/client/index.js";
-import { stateKinds } from "../../../src/installed/state-kinds.js";
-import { Findings } from "../../../src/tools/mirror/findings.js";
-import { Mirror } from "../../../src/tools/mirror/mirror.js";
-import { quireSource } from "../../../src/tools/mirror/quire-source.js";
-import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
-import { FakeClock } from "../../support/fake-clock.js";
-import { clusterWithTopic } from "../../testing/support.js";
+import { mirrorOf, setUp } from "./queue-mirror-scene.js";
 
 const SKIPS = /^queue group a of numbers: has unfinished jobs that workers in the target would not get[^\n]*$/;
-
-function mirrorOf(context: TestContext, quire: Quire, pattern: string) {
-  const lines: string[] = [];
-  const mirror = new Mirror({
-    source: quireSource({ source: quire, target: quire, stateKinds }),
-    target: quire,
-    choice: topicChoice({ topics: [pattern], exclude: [], groups: ["*"], prefix: "copy." }),
-    followsSettings: true,
-    clock: new FakeClock(),
-    findings: new Findings((line) => lines.push(line)),
-  });
-  context.after(() => mirror.stop());
-  return { mirror, lines };
-}
-
-async function setUp(context: TestContext, pattern = "numbers") {
-  const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
-  const { mirror, lines } = mirrorOf(context, quire, pattern);
-  /** Returns all messages so far. */
-  const round = async (): Promise<string> => {
-    await mirror.followTopics(true);
-    await cluster.clock.advance(0);
-    await mirror.followGroups();
-    return lines.join("\n");
-  };
-  return { clock: cluster.clock, quire, mirror, topic, copy: quire.topic("copy.numbers"), round };
-}
 
 test("a queue group whose settings the target refuses does not stop the other groups", async (context) => {
   const { topic, copy, round } = await setUp(context);
@@ -314,27 +280,4 @@ test("a copy gets the filter of a group, and skips no job whose record arrives b
   await copy.work("a", (value) => void values.push(value));
   await clock.advance("3 seconds");
   assert.deepEqual(values, [1]);
-});
-
-test("an AMQP queue is copied as an ordinary topic and group, and the mirror stops when a queue takes the copy over", async (context) => {
-  const { quire, round } = await setUp(context, "jobs");
-  await quire.amqp().declare("queue", { name: "jobs" });
-  await quire.topic("jobs").send(1);
-  assert.match(await round(), /^jobs: belongs to an AMQP queue[^\n]*$/);
-  const copy = quire.topic("copy.jobs");
-  const { amqpQueue, settings } = await copy.describe();
-  assert.deepEqual([amqpQueue, settings.retentionMs], [undefined, 7 * 86_400_000]);
-  await quire.amqp().declare("queue", { name: "taken-over", attach: { topic: copy.name, group: "amqp", ownsTopic: true } });
-  assert.match(await round(), /copy\.jobs in the target belongs to the AMQP queue "taken-over"/);
-  await quire.topic("jobs").send(2);
-  await round();
-  assert.equal((await copy.queue("amqp").describe()).waiting, 1);
-});
-
-test("the mirror says that it copies a mapped topic without the state of MQTT", async (context) => {
-  const { quire, round } = await setUp(context, "jobs");
-  await quire.topic("jobs").create({ partitions: 1 });
-  await quire.mqtt().map("jobs/#", "jobs");
-  await quire.topic("jobs").send(1);
-  assert.match(await round(), /^jobs: holds MQTT messages.* without mappings, retained messages and sessions[^\n]*$/);
 });

@@ -1,10 +1,5 @@
 /** Small definitions in the format of RabbitMQ's export. */
-import { createHash } from "node:crypto";
-
-export function passwordHash(password: string, hash = "sha256"): string {
-  const salt = Buffer.from([1, 2, 3, 4]);
-  return Buffer.concat([salt, createHash(hash).update(salt).update(password).digest()]).toString("base64");
-}
+import { passwordHash } from "../../../support/password-hash.js";
 
 export const userEntry = (name: string, password: string, hash = "sha256", tags: readonly string[] = []) => ({
   name,

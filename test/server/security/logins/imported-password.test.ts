@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SetUser } from "../../../../src/core/cluster/access-info.js";
 import { importedVerifier, readSaltedHash } from "../../../../src/server/security/logins/imported-password.js";
-import { passwordHash } from "../../../protocols/amqp/support/amqp-definitions.js";
+import { passwordHash } from "../../../support/password-hash.js";
 import { until } from "../../../support/until.js";
 import { connection, LoginFixture, password } from "./login-fixture.js";
 

@@ -1,8 +1,8 @@
 import { nodeId, term } from "../../../../src/base/ids.js";
 import { defaultQueueSettings, type QueueSettings } from "../../../../src/base/queues/queue-settings.js";
+import type { ServedQueue } from "../../../../src/base/queues/served-queue.js";
 import type { QueueGroupInfo } from "../../../../src/core/cluster/queue-info.js";
 import type { BrokerReport, FollowerReport, GroupReport, QueueGroupReport, TopicReport } from "../../../../src/core/links/broker-report.js";
-import type { ServedQueue } from "../../../../src/protocols/amqp/model/topology.js";
 import { Placements } from "../../../../src/server/statistics/placements.js";
 import type { FindProblems } from "../../../../src/server/statistics/problems/findings.js";
 import type { Problem } from "../../../../src/server/statistics/problems/problem.js";

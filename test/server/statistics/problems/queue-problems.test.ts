@@ -2,8 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QueueSettings } from "../../../../src/base/queues/queue-settings.js";
 import type { QueueGroupReport } from "../../../../src/core/links/broker-report.js";
-import { queueRulesOf } from "../../../../src/protocols/amqp/model/queue-rules.js";
-import { freeSpace } from "../../../../src/server/statistics/problems/retention-advice.js";
 import { ObservedCluster } from "./observed-cluster.js";
 
 interface Case {
@@ -46,12 +44,3 @@ for (const { name, jobs, settings, seconds = 70, problems = [] } of cases) {
     }
   });
 }
-
-test("the advice for the group and the topic of an AMQP queue names the commands of that queue", () => {
-  const cluster = new ObservedCluster();
-  const queue = { vhost: "shop", name: "to pay", rules: queueRulesOf([]) };
-  cluster.jobs(LATE, {}, { ...queue, ownsTopic: false });
-  assert.match(cluster.after(70)[0]?.remedy ?? "", /`quire amqp queue delete 'to pay' --vhost shop`/);
-  cluster.jobs(LATE, {}, { ...queue, ownsTopic: true });
-  assert.match(freeSpace("orders", cluster.snapshot()), /`quire amqp queue purge 'to pay' --vhost shop`/);
-});

@@ -3,11 +3,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { formatManualTable, MANUAL_ROWS } from "../../scripts/bench/manual-table.js";
-import { readOptions } from "../../scripts/bench/options.js";
-import { planSides } from "../../scripts/bench/plan-sides.js";
-import { alternate, type Comparison, formatRounds } from "../../scripts/bench/rounds.js";
-import { SCENARIOS } from "../../scripts/bench/scenarios.js";
+import { formatManualTable, MANUAL_ROWS } from "../../../scripts/bench/manual-table.js";
+import { readOptions } from "../../../scripts/bench/options.js";
+import { planSides } from "../../../scripts/bench/plan-sides.js";
+import { alternate, type Comparison, formatRounds } from "../../../scripts/bench/rounds.js";
+import { SCENARIOS } from "../../../scripts/bench/scenarios.js";
 
 const roundsOf = (...rates: number[]) => rates.map((rate) => ({ "records/s": rate }));
 const cellsOf = (line: string | undefined, between: RegExp): string[] => line?.split(between) ?? [];

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { installedMetrics as metrics } from "../../src/installed/metrics.js";
-import { severities } from "../../src/server/statistics/problems/problem.js";
-import { alertRules, recordedNames, ruleExpressions } from "./alert-scenario.js";
-import { dashboardQueries } from "./dashboard.js";
-import { unknownMetrics } from "./metric-names.js";
+import { installedMetrics as metrics } from "../../../../src/installed/metrics.js";
+import { severities } from "../../../../src/server/statistics/problems/problem.js";
+import { alertRules, recordedNames, ruleExpressions } from "../../../deploy/alert-scenario.js";
+import { dashboardQueries } from "../../../deploy/dashboard.js";
+import { unknownMetrics } from "../../../deploy/metric-names.js";
 
 const page = readFileSync("docs/monitoring.md", "utf8").split("\n");
 

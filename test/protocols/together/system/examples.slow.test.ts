@@ -5,8 +5,8 @@ import { execFile } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 import { promisify } from "node:util";
-import { InProcessCluster } from "../support/in-process-cluster.js";
-import { WAIT_MS_MAX } from "../support/until.js";
+import { InProcessCluster } from "../../../support/in-process-cluster.js";
+import { WAIT_MS_MAX } from "../../../support/until.js";
 
 interface Story {
   /** The lines of the first run, which is number 0, or of the second. */

@@ -1,0 +1,18 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setUp } from "../../../tools/mirror/queue-mirror-scene.js";
+
+test("an AMQP queue is copied as an ordinary topic and group, and the mirror stops when a queue takes the copy over", async (context) => {
+  const { quire, round } = await setUp(context, "jobs");
+  await quire.amqp().declare("queue", { name: "jobs" });
+  await quire.topic("jobs").send(1);
+  assert.match(await round(), /^jobs: belongs to an AMQP queue[^\n]*$/);
+  const copy = quire.topic("copy.jobs");
+  const { amqpQueue, settings } = await copy.describe();
+  assert.deepEqual([amqpQueue, settings.retentionMs], [undefined, 7 * 86_400_000]);
+  await quire.amqp().declare("queue", { name: "taken-over", attach: { topic: copy.name, group: "amqp", ownsTopic: true } });
+  assert.match(await round(), /copy\.jobs in the target belongs to the AMQP queue "taken-over"/);
+  await quire.topic("jobs").send(2);
+  await round();
+  assert.equal((await copy.queue("amqp").describe()).waiting, 1);
+});

@@ -1,0 +1,36 @@
+import type { TestContext } from "node:test";
+import type { Quire } from "../../../src/client/index.js";
+import { stateKinds } from "../../../src/installed/state-kinds.js";
+import { Findings } from "../../../src/tools/mirror/findings.js";
+import { Mirror } from "../../../src/tools/mirror/mirror.js";
+import { quireSource } from "../../../src/tools/mirror/quire-source.js";
+import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
+import { FakeClock } from "../../support/fake-clock.js";
+import { clusterWithTopic } from "../../testing/support.js";
+
+export function mirrorOf(context: TestContext, quire: Quire, pattern: string) {
+  const lines: string[] = [];
+  const mirror = new Mirror({
+    source: quireSource({ source: quire, target: quire, stateKinds }),
+    target: quire,
+    choice: topicChoice({ topics: [pattern], exclude: [], groups: ["*"], prefix: "copy." }),
+    followsSettings: true,
+    clock: new FakeClock(),
+    findings: new Findings((line) => lines.push(line)),
+  });
+  context.after(() => mirror.stop());
+  return { mirror, lines };
+}
+
+export async function setUp(context: TestContext, pattern = "numbers") {
+  const { cluster, quire, topic } = await clusterWithTopic(context, { brokers: 1 });
+  const { mirror, lines } = mirrorOf(context, quire, pattern);
+  /** Returns all messages so far. */
+  const round = async (): Promise<string> => {
+    await mirror.followTopics(true);
+    await cluster.clock.advance(0);
+    await mirror.followGroups();
+    return lines.join("\n");
+  };
+  return { clock: cluster.clock, quire, mirror, topic, copy: quire.topic("copy.numbers"), round };
+}
