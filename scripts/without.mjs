@@ -1,7 +1,7 @@
 // `npm run test:without -- [PROTOCOL …] [options]`: checks that the project builds and passes its tests without a protocol.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdtempSync, readdirSync, realpathSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
+import { cpSync, linkSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readCommandLine } from "./lib/command-line.mjs";
@@ -50,10 +50,36 @@ for (const protocols of values["at-once"] ? [chosen] : chosen.map((name) => [nam
 /** @param {string} project */
 function copyProject(project) {
   for (const name of readdirSync(root)) if (!NOT_COPIED.test(name)) cpSync(join(root, name), join(project, name), { recursive: true });
-  symlinkSync(join(root, "node_modules"), join(project, "node_modules"), "junction");
-  // With a newer lockfile, the copy would install the shared dependencies again.
+  linkFiles(join(root, "node_modules"), join(project, "node_modules"));
+  // With a newer lockfile, the copy would install its dependencies again.
   utimesSync(join(project, "package-lock.json"), 0, 0);
   return project;
+}
+
+/**
+ * Copies a folder with hard links. Behind a symbolic link, tsc could not name the types of the packages in declarations.
+ *
+ * @param {string} from
+ * @param {string} to
+ */
+function linkFiles(from, to) {
+  mkdirSync(to);
+  for (const entry of readdirSync(from, { withFileTypes: true })) {
+    const [source, target] = [join(from, entry.name), join(to, entry.name)];
+    if (entry.isDirectory()) linkFiles(source, target);
+    else if (entry.isSymbolicLink()) cpSync(source, target, { verbatimSymlinks: true });
+    else linkOrCopy(source, target);
+  }
+}
+
+/** @param {string} source @param {string} target */
+function linkOrCopy(source, target) {
+  try {
+    linkSync(source, target);
+  } catch {
+    // The temporary folder is on another disk.
+    cpSync(source, target);
+  }
 }
 
 /** @param {string} project */

@@ -5,7 +5,10 @@ import { parseSync, Visitor } from "oxc-parser";
 /** The core has Kafka's stored batches and producer rules, so a build cannot leave Kafka out. */
 export const REMOVABLE_PROTOCOLS = ["amqp", "mqtt", "rocketmq"] as const;
 
-/** Returns a list of src/installed without the lines that name a protocol. */
+/** The folders whose lists name the protocols. */
+export const LISTS = ["src/installed", "test/support/installed"];
+
+/** Returns a list without the lines that name a protocol. */
 export function withoutLinesOf(protocol: string, code: string): string {
   const lines = code.split("\n");
   return lines.filter((line) => !line.toLowerCase().includes(protocol)).join("\n");
@@ -19,7 +22,7 @@ export function checkLists(folder: string): string[] {
     return REMOVABLE_PROTOCOLS.flatMap((protocol) =>
       problemsWithout(protocol, file, code).map(
         (problem) =>
-          `src/installed/${file} ${problem} without the lines that contain "${protocol}"; give each import and each entry one line with its protocol's name`,
+          `${folder}/${file} ${problem} without the lines that contain "${protocol}"; give each import and each entry one line with its protocol's name`,
       ),
     );
   });

@@ -1,8 +1,6 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { withoutLinesOf } from "../lint/check-lists.js";
-
-const LISTS = ["src/installed", "test/support/installed"];
+import { LISTS, withoutLinesOf } from "../lint/check-lists.js";
 
 /** Removes a protocol and its tests from a project, as src/protocols/README.md tells a person to. */
 export function removeProtocol(project: string, protocol: string): void {

@@ -8,6 +8,7 @@ import { readOptions } from "../../../scripts/bench/options.js";
 import { planSides } from "../../../scripts/bench/plan-sides.js";
 import { alternate, type Comparison, formatRounds } from "../../../scripts/bench/rounds.js";
 import { SCENARIOS } from "../../../scripts/bench/scenarios.js";
+import { assertUsage } from "../../scripts/assert-usage.js";
 
 const roundsOf = (...rates: number[]) => rates.map((rate) => ({ "records/s": rate }));
 const cellsOf = (line: string | undefined, between: RegExp): string[] => line?.split(between) ?? [];
@@ -118,3 +119,6 @@ test("the README repeats the first figure of docs/performance.md", () => {
 
   assert.equal(inReadme, inTable ?? assert.fail("the table has no rate"));
 });
+
+// Its script would build first.
+test("the program answers --help, and refuses an unknown option without a stack", () => assertUsage("dist/scripts/bench/main.js"));

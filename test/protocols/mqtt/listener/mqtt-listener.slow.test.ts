@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { connect } from "node:tls";
 import { connectAsync } from "mqtt";
 import { splitAddress } from "../../../../src/base/address.js";
-import { ContractCluster } from "../../together/contract/contract-cluster.js";
+import { ContractCluster } from "../../../support/contract-cluster.js";
 import { RawClient } from "../support/raw-client.js";
 
 test("one port serves TLS and secure WebSocket with certificates and any ALPN name, and an administrator's close sends the will", async (t) => {

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { KIB, limits, MIB } from "../../../../src/base/limits.js";
+import { ContractCluster } from "../../../support/contract-cluster.js";
 import { until } from "../../../support/until.js";
-import { ContractCluster } from "./contract-cluster.js";
 import type { Driver, Subscription } from "./driver.js";
 import { drivers } from "./drivers.js";
 import { type Outcome, outcomeOf, Scene } from "./scene.js";

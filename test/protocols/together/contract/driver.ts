@@ -1,6 +1,8 @@
 /** What the contract suite needs from a protocol. A driver is a minimal client: it neither retries a refusal nor connects again. */
+
 import type { Permission } from "../../../../src/base/access/access.js";
 import type { Quire } from "../../../../src/client/index.js";
+import type { Certificate } from "../../../support/contract-cluster.js";
 
 export interface Driver {
   readonly name: string;
@@ -21,11 +23,6 @@ export interface ProtocolObjects {
   permissionOf(operation: "describe" | "write" | "read", topic: string): Pick<Permission, "resource" | "name"> | undefined;
   /** Creates them with the administrator's certificate. */
   create(options: Omit<ConnectOptions, "credentials"> & { readonly certificate: Certificate; readonly admin: Quire }): Promise<void>;
-}
-
-export interface Certificate {
-  readonly cert: Buffer;
-  readonly key: Buffer;
 }
 
 export type Credentials = { readonly token: string } | { readonly user: string; readonly password: string };

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { portOf } from "../../../../src/base/address.js";
+import { type ContractCluster, NODE_IDS } from "../../../support/contract-cluster.js";
 import { TcpProxy } from "../../../support/tcp-proxy.js";
 import { until } from "../../../support/until.js";
-import { type ContractCluster, NODE_IDS } from "./contract-cluster.js";
 import { type Client, type Credentials, type Driver, Refusal, type RefusalKind } from "./driver.js";
 import { grpcCallsDriver } from "./grpc-drivers.js";
 

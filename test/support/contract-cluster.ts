@@ -4,13 +4,17 @@ import { get } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { untilComplete } from "../../../../src/cli/status/until-complete.js";
-import type { Quire } from "../../../../src/client/index.js";
-import { listeners } from "../../../../src/node/settings.js";
-import { makeCertificates } from "../../../support/certificates.js";
-import { InProcessCluster, STEADY_LEADERS } from "../../../support/in-process-cluster.js";
-import { until, WAIT_MS_MAX } from "../../../support/until.js";
-import type { Certificate, Driver } from "./driver.js";
+import { untilComplete } from "../../src/cli/status/until-complete.js";
+import type { Quire } from "../../src/client/index.js";
+import { listeners } from "../../src/node/settings.js";
+import { makeCertificates } from "./certificates.js";
+import { InProcessCluster, STEADY_LEADERS } from "./in-process-cluster.js";
+import { until, WAIT_MS_MAX } from "./until.js";
+
+export interface Certificate {
+  readonly cert: Buffer;
+  readonly key: Buffer;
+}
 
 export const NODE_IDS = [1, 2, 3] as const;
 
@@ -58,7 +62,7 @@ export class ContractCluster implements AsyncDisposable {
   }
 
   /** Returns the address that the broker announces for a protocol. */
-  async addressOf(nodeId: number, protocol: Driver["protocol"]): Promise<string> {
+  async addressOf(nodeId: number, protocol: string): Promise<string> {
     let address: string | undefined;
     await until(async () => {
       const broker = (await this.admin.cluster()).brokers.find((each) => each.nodeId === nodeId);
