@@ -2,6 +2,7 @@ import { linkSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Mutant } from "../../test/simulation/mutants/mutant.js";
+import { mutate } from "../../test/support/mutate.js";
 
 const BUILT = fileURLToPath(new URL("../..", import.meta.url)).replace(/[/\\]$/, "");
 
@@ -16,14 +17,9 @@ export class MutantBuild {
     this.folder = join(dirname(BUILT), `${basename(BUILT)}-mutant-${at}`);
     this.remove();
     for (const part of ["src", "test", "scripts"]) linkAll(join(BUILT, part), join(this.folder, part));
-    for (const { file, find, replace } of edits) {
-      const path = join(this.folder, file);
-      const code = readFileSync(path, "utf8");
-      if (code.split(find).length !== 2) throw new Error(`${file} should contain this once: ${find}`);
-      replaceFile(
-        path,
-        code.replace(find, () => replace),
-      );
+    for (const edit of edits) {
+      const path = join(this.folder, edit.file);
+      replaceFile(path, mutate(readFileSync(path, "utf8"), edit));
     }
   }
 

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { mutate } from "../../support/mutate.js";
 import { MUTATIONS, type Mutation } from "./mutations.js";
 
 /** Most mistakes are found within ten seeds. Committing entries of older terms goes wrong only after five events in a row, which one seed in 750 has. */
@@ -36,11 +37,7 @@ async function broken({ file, find, replace }: Mutation, at: number): Promise<Si
     cpSync(join(built, part), join(copy, part), { recursive: true, filter: isLoadable });
   const path = join(copy, "src/core/consensus", file);
   const code = readFileSync(path, "utf8");
-  assert.equal(code.split(find).length, 2, `${file} contains \`${find}\` exactly once`);
-  writeFileSync(
-    path,
-    code.replace(find, () => replace),
-  );
+  writeFileSync(path, mutate(code, { file, find, replace }));
   return (await import(pathToFileURL(join(copy, "test/core/consensus/simulation.js")).href)) as Simulations;
 }
 

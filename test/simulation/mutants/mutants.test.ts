@@ -3,15 +3,21 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { mutate } from "../../support/mutate.js";
 import { ALL_MUTANTS } from "./all-mutants.js";
 
 const built = fileURLToPath(new URL("../../..", import.meta.url));
 
 test("every mutant replaces code that occurs exactly once in its file", () => {
   const unmatched = ALL_MUTANTS.flatMap(({ name, edits }) =>
-    edits
-      .filter(({ file, find }) => readFileSync(join(built, file), "utf8").split(find).length !== 2)
-      .map(({ file, find }) => `${name}: ${file} does not contain this code exactly once: ${find}`),
+    edits.flatMap((edit) => {
+      try {
+        mutate(readFileSync(join(built, edit.file), "utf8"), edit);
+        return [];
+      } catch (thrown) {
+        return [`${name}: ${thrown}`];
+      }
+    }),
   );
   assert.deepEqual(unmatched, []);
 });
@@ -19,4 +25,11 @@ test("every mutant replaces code that occurs exactly once in its file", () => {
 test("every mutant has a unique name, and at least 20 are outside consensus", () => {
   assert.equal(new Set(ALL_MUTANTS.map(({ name }) => name)).size, ALL_MUTANTS.length);
   assert.ok(ALL_MUTANTS.filter(({ part }) => part !== "consensus").length >= 20);
+});
+
+test("a mutant finds its code across line breaks, and only once", () => {
+  const edit = { file: "a.js", find: "f({ a, b }).g([c]) && d", replace: "$&" };
+  assert.equal(mutate("x = f({\n  a,\n  b,\n})\n  .g([\n  c,\n]) &&\n  d;", edit), "x = $&;");
+  assert.throws(() => mutate("f({ a, b }).g([e]) && d", edit), /a.js contains this code 0 times/);
+  assert.throws(() => mutate(`${edit.find}; ${edit.find}`, edit), /2 times/);
 });
