@@ -9,9 +9,6 @@ const LIBRARIES_FOLDER = "dist/libraries";
 const LIBRARIES = {
   grpc: [
     "@grpc/grpc-js",
-    "@grpc/grpc-js/build/src/compression-filter.js",
-    "@grpc/grpc-js/build/src/server-interceptors.js",
-    "@grpc/grpc-js/build/src/subchannel-call.js",
     "protobufjs",
     "protobufjs/light.js",
   ],

@@ -56,3 +56,6 @@ export const peerServerOptions = {
   "grpc.max_receive_message_length": limits.largeMessageBytes,
   "grpc.max_send_message_length": PEER_RESPONSE_BYTES,
 } as const satisfies ChannelOptions;
+
+/** The five bytes that precede each gRPC message on the wire. */
+export const PREFIX_BYTES = 5;

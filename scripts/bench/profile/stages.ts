@@ -71,7 +71,7 @@ const LAST_RESORTS: readonly Rule[] = [
 ];
 
 /** Helpers whose callers say more than they do. */
-const HELPERS = /^(base\/|wire\/(protobuf\/(proto-|framing)|kafka-batches\/growing-bytes)|core\/storage\/cache\/frame-memory)/;
+const HELPERS = /^(base\/|wire\/(protobuf\/proto-|kafka-batches\/growing-bytes)|core\/storage\/cache\/frame-memory)/;
 const PROBES = /^(scripts\/bench\/profile|tools\/bench\/probes)\//;
 /** Native code and Node's modules. */
 const BELOW_SITES = /^($|node:)/;

@@ -6,20 +6,11 @@ import type { Clock, Timer } from "../../base/ports.js";
 import { isLarge } from "../../base/topics/size-limits.js";
 import { openBidi } from "../../wire/call.js";
 import { EXPECTED_NODE, ON_TLS_HANDSHAKE, peerChannelOptions } from "../../wire/channel-options.js";
-import type { Serialized } from "../../wire/protobuf/message-parts.js";
 import { fromGrpcError } from "../../wire/status.js";
 import type { Channel, Dial } from "../../wire/transport.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
 import { frameOf } from "./envelope-codec.js";
-import {
-  decodePeerMessage,
-  type EnvelopePart,
-  encodePeerMessage,
-  encodePeerMessageInParts,
-  type Hello,
-  PROTOCOL_VERSION,
-  partsOf,
-} from "./peer-message-codec.js";
+import { decodePeerMessage, type EnvelopePart, encodePeerMessage, type Hello, PROTOCOL_VERSION, partsOf } from "./peer-message-codec.js";
 import { PeerSendQueue } from "./peer-send-queue.js";
 import { peerService, type StreamKind } from "./peer-service.js";
 import type { PeerTiming } from "./peer-timing.js";
@@ -220,7 +211,7 @@ export class OutgoingStream {
     while (this.#heartbeats.length < UNANSWERED_HEARTBEATS_MAX) {
       const piece = this.#pieces.take(this.sendQueue.dequeuedBytes);
       if (piece === undefined) return;
-      this.#write(encodePeerMessageInParts({ piece }), () => {});
+      this.#write(encodePeerMessage({ piece }), () => {});
       this.#sendHeartbeat(this.#options.clock.monotonicMs());
     }
   }
@@ -229,7 +220,7 @@ export class OutgoingStream {
     return this.#options.clock.after(ms, () => this.fail(new QuireError("BROKER_UNREACHABLE", `the peer did not answer within ${ms} ms`)));
   }
 
-  #write(message: Serialized, taken: () => void): void {
+  #write(message: Buffer, taken: () => void): void {
     if (this.#closed) return;
     // The serializer of this stream also takes parts.
     this.#call.write(message as Uint8Array, () => {

@@ -8,7 +8,6 @@ import { OLDEST_FEATURE_LEVEL } from "../../base/feature-level.js";
 import { replicaSetId, term } from "../../base/ids.js";
 import { limits, MIB } from "../../base/limits.js";
 import { frameBytes } from "../../base/records/frame-codec.js";
-import type { Serialized } from "../../wire/protobuf/message-parts.js";
 import { MalformedError, ProtoReader } from "../../wire/protobuf/proto-reader.js";
 import { encode, encodeInParts, type Sink } from "../../wire/protobuf/proto-writer.js";
 import { bytesField, varintField } from "../../wire/protobuf/tags.js";
@@ -130,7 +129,7 @@ const BytesMin = { envelope: 6, leadership: 4 } as const;
 export const encodePeerMessage = (message: OutgoingMessage): Buffer => encode(writeMessage, message);
 
 /** Does not copy the bodies of large frames. */
-export const encodePeerMessageInParts = (message: OutgoingMessage): Serialized => encodeInParts(writeMessage, message);
+export const encodePeerMessageInParts = (message: OutgoingMessage): Uint8Array[] => encodeInParts(writeMessage, message);
 
 function writeMessage(sink: Sink, message: OutgoingMessage): void {
   if (message.hello !== undefined) {

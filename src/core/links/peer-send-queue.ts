@@ -1,7 +1,6 @@
 import { limits, MIB } from "../../base/limits.js";
-import type { Serialized } from "../../wire/protobuf/message-parts.js";
 import type { ReplicaEnvelope } from "../replica/replica-ports.js";
-import { type EnvelopePart, encodePeerMessageInParts, type LeadershipsMessage, type OutgoingMessage, partsOf } from "./peer-message-codec.js";
+import { type EnvelopePart, encodePeerMessage, type LeadershipsMessage, type OutgoingMessage, partsOf } from "./peer-message-codec.js";
 
 /** The maximum total size of the parts in one message. A larger part has a message of its own. */
 const MESSAGE_BYTES = limits.sharedMessageBytes;
@@ -14,7 +13,7 @@ const IN_FLIGHT_BYTES_MAX = 2 * MIB;
 /**
  * Writes one message. Calls `taken` when the connection has accepted the message, which makes room for the next one.
  */
-export type WriteMessage = (message: Serialized, taken: () => void) => void;
+export type WriteMessage = (message: Buffer, taken: () => void) => void;
 
 type Status = Pick<OutgoingMessage, "diskRoom" | "wallMs">;
 
@@ -101,7 +100,7 @@ export class PeerSendQueue {
       this.#status = undefined;
       const notes = this.#notes.length === 0 ? undefined : this.#notes.splice(0);
       this.#notesBytes = 0;
-      const message = encodePeerMessageInParts({ envelopes: this.#take(), notes, ...(leaderships && { leaderships }), ...status });
+      const message = encodePeerMessage({ envelopes: this.#take(), notes, ...(leaderships && { leaderships }), ...status });
       this.#inFlightBytes += message.length;
       this.#write(message, () => {
         this.#inFlightBytes -= message.length;

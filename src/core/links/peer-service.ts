@@ -2,7 +2,6 @@
 import type { EncodedListeners } from "../../base/cluster/listener-addresses.js";
 import type { ReplicaSetId } from "../../base/ids.js";
 import { type BidiMethod, service, type UnaryMethod } from "../../wire/method.js";
-import { type Serialized, serializerInParts } from "../../wire/protobuf/message-parts.js";
 import type { CompletenessReport } from "../cluster/completeness.js";
 import type { MoveReport } from "../cluster/moves/move-report.js";
 import type { BrokerReport, HistoryQuery, PartitionReport, PartitionsQuery, SubjectValues } from "./broker-report.js";
@@ -69,7 +68,7 @@ export type PeerService = {
   readonly Relay: BidiMethod<RelayChunk, RelayChunk>;
 };
 
-const bytes = { encode: serializerInParts((message: Uint8Array | Serialized) => message as Serialized), decode: (message: Buffer): Buffer => message };
+const bytes = { encode: (message: Uint8Array): Buffer => message as Buffer, decode: (message: Buffer): Buffer => message };
 const stream = { request: bytes, response: bytes };
 
 export const peerService = service<PeerService>("quire.internal.v1.PeerService", {

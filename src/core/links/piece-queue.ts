@@ -1,6 +1,5 @@
 import { Fifo } from "../../base/algorithms/fifo.js";
 import { KIB, MIB } from "../../base/limits.js";
-import { MessageParts, PREFIX_BYTES, type Serialized } from "../../wire/protobuf/message-parts.js";
 import { type EnvelopePart, encodePeerMessageInParts, type Piece } from "./peer-message-codec.js";
 
 const PIECE_BYTES = 256 * KIB;
@@ -33,16 +32,17 @@ export class PieceQueue {
    */
   push(item: EnvelopePart, after: number): boolean {
     if (this.bytes >= QUEUED_BYTES_MAX) return false;
-    const message = encodePeerMessageInParts({ envelopes: [item] });
+    const parts = encodePeerMessageInParts({ envelopes: [item] });
+    const messageBytes = parts.reduce((sum, { length }) => sum + length, 0);
     let offset = 0;
-    for (const part of partsOf(message)) {
+    for (const part of parts) {
       for (let at = 0; at < part.length; at += PIECE_BYTES) {
         const data = part.subarray(at, at + PIECE_BYTES);
-        this.#waiting.push({ piece: { messageBytes: message.length, offset, data }, after });
+        this.#waiting.push({ piece: { messageBytes, offset, data }, after });
         offset += data.length;
       }
     }
-    this.pushedBytes += message.length;
+    this.pushedBytes += messageBytes;
     return true;
   }
 
@@ -60,6 +60,3 @@ export class PieceQueue {
     this.dequeuedBytes = this.pushedBytes;
   }
 }
-
-const partsOf = (message: Serialized): readonly Uint8Array[] =>
-  message instanceof MessageParts ? message.parts.map((part, at) => (at === 0 ? part.subarray(PREFIX_BYTES) : part)) : [message];

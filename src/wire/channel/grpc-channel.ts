@@ -3,7 +3,6 @@ import { QuireError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-ports.js";
 import { DESTROY_SOCKETS_MS } from "../channel-options.js";
 import { channelCredentials } from "../credentials.js";
-import type { Serializer } from "../protobuf/message-parts.js";
 import type { Channel, Dial } from "../transport.js";
 import { abortableSockets } from "./abortable-sockets.js";
 import { ClientTlsCredentials } from "./client-tls-credentials.js";
@@ -23,18 +22,6 @@ class GrpcChannel extends grpc.Client implements Channel {
     this.#destroySockets = () => delayMs !== undefined && systemClock.after(delayMs, () => sockets.abort());
     this.tls = credentials instanceof ClientTlsCredentials ? credentials : undefined;
     this.#address = address;
-  }
-
-  override makeBidiStreamRequest<Request, Response>(
-    path: string,
-    serialize: Serializer<Request>,
-    deserialize: (bytes: Buffer) => Response,
-    metadata?: grpc.Metadata | grpc.CallOptions,
-    options?: grpc.CallOptions,
-  ): grpc.ClientDuplexStream<Request, Response> {
-    // `framing.ts` lets grpc-js take parts for a buffer.
-    const inParts = (serialize.inParts ?? serialize) as Serializer<Request>;
-    return super.makeBidiStreamRequest(path, inParts, deserialize, metadata as grpc.Metadata, options);
   }
 
   override close(): void {

@@ -1,8 +1,7 @@
 import type { FetchRequest, FetchResponse, FilterMessage, Init, PartitionLeaderMessage, RecordBatch } from "../messages/messages.js";
 import type { Codec } from "../method.js";
-import { serializerInParts } from "../protobuf/message-parts.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
-import { encode, encodeInParts, type Sink } from "../protobuf/proto-writer.js";
+import { encode, type Sink } from "../protobuf/proto-writer.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
 import { readBatch, readLeader, writeBatch, writeLeader } from "./batch-codec.js";
 import { readFilter, writeFilter } from "./filter-codec.js";
@@ -65,7 +64,7 @@ function writeRequest(sink: Sink, request: Init<FetchRequest>): void {
 }
 
 export const fetchResponseCodec: Codec<FetchResponse> = {
-  encode: serializerInParts((response) => encodeInParts(writeResponse, response)),
+  encode: (response) => encode(writeResponse, response),
   decode(bytes) {
     const reader = new ProtoReader(bytes);
     const batches: RecordBatch[] = [];

@@ -4,8 +4,7 @@ import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import type { FollowResponse } from "../messages/follow-response.js";
 import type { Header, Init } from "../messages/messages.js";
-import { serializerInParts } from "../protobuf/message-parts.js";
-import { encodeInParts, type Sink, varintSize, writeVarint } from "../protobuf/proto-writer.js";
+import { encode, type Sink, varintSize, writeVarint } from "../protobuf/proto-writer.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
 import { fieldSize, HeaderField, RecordsCursor } from "./records-codec.js";
 import { writeThrottle } from "./throttle.js";
@@ -131,7 +130,7 @@ const sizeOf = ({ key, value, isNull }: Header): number =>
   (key === "" ? 0 : fieldSize(Buffer.byteLength(key))) + (value.length === 0 ? 0 : fieldSize(value.length)) + (isNull === true ? NULL_BYTES : 0);
 
 /** Takes the records from `encodedRecords`, and does not copy large slices. */
-export const encodeFollowResponse = serializerInParts((response: Init<FollowResponse>) => encodeInParts(writeResponse, response));
+export const encodeFollowResponse = (response: Init<FollowResponse>): Buffer => encode(writeResponse, response);
 
 function writeResponse(sink: Sink, { records = [], encodedRecords = [], offsets = {}, topicId, throttle }: Init<FollowResponse>): void {
   assert(records.length === 0, "the records of a response are encoded before");

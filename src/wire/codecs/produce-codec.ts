@@ -11,9 +11,8 @@ import type {
   StatusMessage,
 } from "../messages/messages.js";
 import type { Codec } from "../method.js";
-import { serializerInParts } from "../protobuf/message-parts.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
-import { encode, encodeInParts, type Sink } from "../protobuf/proto-writer.js";
+import { encode, type Sink } from "../protobuf/proto-writer.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
 import { readBatch, readLeader, readStatus, writeBatch, writeLeader, writeStatus } from "./batch-codec.js";
 import { readBatchJob, readDuplicate, writeBatchJob, writeDuplicate } from "./job-codec.js";
@@ -48,7 +47,7 @@ const Result = {
 const BytesMin = { batch: 11, job: 4, result: 6 } as const;
 
 export const produceRequestCodec: Codec<ProduceRequest> = {
-  encode: serializerInParts((request) => encodeInParts(writeRequest, request)),
+  encode: (request) => encode(writeRequest, request),
   decode(bytes) {
     const reader = new ProtoReader(bytes);
     const batches: ProduceBatch[] = [];

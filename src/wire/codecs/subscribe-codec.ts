@@ -15,9 +15,8 @@ import type {
   SubscribeStarted,
 } from "../messages/messages.js";
 import type { Codec } from "../method.js";
-import { serializerInParts } from "../protobuf/message-parts.js";
 import { ProtoReader } from "../protobuf/proto-reader.js";
-import { encode, encodeInParts, type Sink } from "../protobuf/proto-writer.js";
+import { encode, type Sink } from "../protobuf/proto-writer.js";
 import { bytesField, varintField } from "../protobuf/tags.js";
 import { readBatch, readLeader, readPosition, readStatus, writeBatch, writeLeader, writePosition, writeStatus } from "./batch-codec.js";
 import { readFilter, writeFilter } from "./filter-codec.js";
@@ -155,7 +154,7 @@ function readOneInteger(reader: ProtoReader, field: number): number {
 }
 
 export const subscribeResponseCodec: Codec<SubscribeResponse> = {
-  encode: serializerInParts((response) => encodeInParts(writeResponse, response)),
+  encode: (response) => encode(writeResponse, response),
   decode(bytes) {
     const reader = new ProtoReader(bytes);
     let response: SubscribeResponse = {};

@@ -6,8 +6,14 @@
  * `oneof`, whose presence has a meaning.
  */
 import { assert } from "../../base/assert.js";
-import { allocateMessage, writePrefix } from "./framing.js";
-import { isWorthSharing, MessageParts, PREFIX_BYTES, type Serialized } from "./message-parts.js";
+import { KIB } from "../../base/limits.js";
+
+/** From this size on, a further part costs less than a copy. */
+const SHARED_BYTES_MIN = 32 * KIB;
+/** A part that waits for a slow receiver keeps its whole memory alive. That memory is at most this many times its size. */
+const MEMORY_FACTOR_MAX = 16;
+
+const isWorthSharing = (bytes: Uint8Array): boolean => bytes.length >= SHARED_BYTES_MIN && bytes.length * MEMORY_FACTOR_MAX >= bytes.buffer.byteLength;
 
 export interface Sink {
   /** Writes an int32, int64, uint32, uint64 or enum, unless `value` is 0 or undefined. Any other value must be a safe integer. */
@@ -36,28 +42,21 @@ export type Layout<Message> = (sink: Sink, message: Message) => void;
 export function encode<Message>(layout: Layout<Message>, message: Message): Buffer {
   const sizer = new Sizer();
   layout(sizer, message);
-  return copied(layout, message, sizer);
-}
-
-/** Like `encode`, but does not copy large fields, which must therefore never change. */
-export function encodeInParts<Message>(layout: Layout<Message>, message: Message): Serialized {
-  const sizer = new Sizer();
-  layout(sizer, message);
-  if (sizer.sharedBytes === 0) return copied(layout, message, sizer);
-  const parts: Uint8Array[] = [];
-  const writer = new Writer(Buffer.allocUnsafe(PREFIX_BYTES + sizer.size - sizer.sharedBytes), sizer.lengths, parts);
-  writePrefix(writer.buffer, sizer.size);
-  writer.position = PREFIX_BYTES;
-  layout(writer, message);
-  writer.finish();
-  return new MessageParts(parts, sizer.size);
-}
-
-function copied<Message>(layout: Layout<Message>, message: Message, { size, lengths }: Sizer): Buffer {
-  const writer = new Writer(allocateMessage(size), lengths, undefined);
+  const writer = new Writer(Buffer.allocUnsafe(sizer.size), sizer.lengths, undefined);
   layout(writer, message);
   writer.finish();
   return writer.buffer;
+}
+
+/** Returns the bytes of `encode` in parts. Large fields are not copied, and must therefore never change. */
+export function encodeInParts<Message>(layout: Layout<Message>, message: Message): Uint8Array[] {
+  const sizer = new Sizer();
+  layout(sizer, message);
+  const parts: Uint8Array[] = [];
+  const writer = new Writer(Buffer.allocUnsafe(sizer.size - sizer.sharedBytes), sizer.lengths, parts);
+  layout(writer, message);
+  writer.finish();
+  return parts;
 }
 
 const TWO_TO_28 = 2 ** 28;

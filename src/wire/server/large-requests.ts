@@ -4,7 +4,7 @@ import { type Metadata, type ServerInterceptor, type StatusObject, status } from
 import { QuireError, toQuireError } from "../../base/errors.js";
 import { limits, MIB } from "../../base/limits.js";
 import type { Clock, Timer } from "../../base/ports.js";
-import { PREFIX_BYTES } from "../protobuf/message-parts.js";
+import { PREFIX_BYTES } from "../channel-options.js";
 import { toStatusObject } from "../status.js";
 import type { ArrivingCall } from "../transport.js";
 import { type ContentPath, isMostlyContent, type LargeRequestRule } from "./large-request-shapes.js";

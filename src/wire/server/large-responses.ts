@@ -3,7 +3,7 @@ import type { Metadata, ServerInterceptor, StatusObject } from "@grpc/grpc-js";
 import { QuireError } from "../../base/errors.js";
 import { limits, MIB } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
-import { PREFIX_BYTES, type Serialized } from "../protobuf/message-parts.js";
+import { PREFIX_BYTES } from "../channel-options.js";
 import { toStatusObject } from "../status.js";
 
 export const largeResponseLimits = {
@@ -25,7 +25,7 @@ const UNNAMED_CLIENT = /^grpc-node-js\//;
 interface CallInternals {
   readonly stream: ServerHttp2Stream;
   readonly metadata: Metadata;
-  serializeMessage(value: unknown): Serialized;
+  serializeMessage(value: unknown): Buffer;
   sendStatus(status: StatusObject): void;
 }
 

@@ -5,12 +5,11 @@ import { runInNewContext } from "node:vm";
 import { limits, MIB } from "../../../src/base/limits.js";
 import { decodePeerMessage } from "../../../src/core/links/peer-message-codec.js";
 import { PeerSendQueue } from "../../../src/core/links/peer-send-queue.js";
-import { joined } from "../../../src/wire/protobuf/message-parts.js";
 import { appendEnvelope, heartbeatEnvelope, snapshotEnvelope } from "./peer-arbitraries.js";
 
 function sendQueue(bytesMax = 8 * MIB) {
   const written: { readonly message: Buffer; readonly taken: () => void }[] = [];
-  return { written, box: new PeerSendQueue(bytesMax, (message, taken) => written.push({ message: joined(message), taken })) };
+  return { written, box: new PeerSendQueue(bytesMax, (message, taken) => written.push({ message, taken })) };
 }
 
 test("a thousand envelopes of one turn are sent in one message", () => {

@@ -1,5 +1,4 @@
 import { KIB, MIB } from "../../../base/limits.js";
-import type { Serialized, Serializer } from "../../../wire/protobuf/message-parts.js";
 import type { RpcServer } from "../../../wire/transport.js";
 
 /** A connection gets no further answer while this many bytes wait for it. */
@@ -27,19 +26,17 @@ export class UnsentAnswers {
   /** Returns a view of a server whose answers to unary calls `send` can count. */
   measuring(server: Pick<RpcServer, "addService">): Pick<RpcServer, "addService"> {
     const measured =
-      <Result extends Serialized>(serialize: (message: unknown) => Result) =>
-      (message: unknown): Result => {
+      (serialize: (message: unknown) => Buffer) =>
+      (message: unknown): Buffer => {
         const serialized = serialize(message);
         this.#lastBytes = serialized.length;
         return serialized;
       };
-    const wrap = (serialize: Serializer<unknown>): Serializer<unknown> =>
-      Object.assign(measured(serialize), serialize.inParts && { inParts: measured(serialize.inParts) });
     return {
       addService(service, handlers) {
         const methods = Object.entries(service).map(([name, method]) => [
           name,
-          method.responseStream ? method : { ...method, responseSerialize: wrap(method.responseSerialize) },
+          method.responseStream ? method : { ...method, responseSerialize: measured(method.responseSerialize) },
         ]);
         server.addService(Object.fromEntries(methods), handlers);
       },

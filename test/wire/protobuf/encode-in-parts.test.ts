@@ -3,11 +3,9 @@ import { once } from "node:events";
 import { type TestContext, test } from "node:test";
 import { Metadata, type ServerDuplexStream } from "@grpc/grpc-js";
 import fc from "fast-check";
-import { connect } from "quiremq";
 import { KIB, MIB } from "../../../src/base/limits.js";
 import { dial } from "../../../src/wire/channel/grpc-channel.js";
 import { peerChannelOptions, peerServerOptions } from "../../../src/wire/channel-options.js";
-import { joined, MessageParts, serializerInParts } from "../../../src/wire/protobuf/message-parts.js";
 import { encode, encodeInParts, type Sink } from "../../../src/wire/protobuf/proto-writer.js";
 import { bytesField, varintField } from "../../../src/wire/protobuf/tags.js";
 import { GrpcServer } from "../../../src/wire/server/grpc-server.js";
@@ -24,30 +22,24 @@ function layout(sink: Sink, fields: readonly Buffer[]): void {
 
 const fieldsOf = (lengths: readonly number[]) => lengths.map((length, at) => Buffer.alloc(length, `field ${at} of ${length} bytes`));
 
-test("the parts of a message are its prefix and the bytes of the whole message, and contain the large fields themselves", () => {
+test("the parts of a message are the bytes of the whole message, and contain the large fields themselves", () => {
   fc.assert(
     fc.property(fc.array(fc.constantFrom(0, 1, 200, 32 * KIB - 1, 32 * KIB, 300 * KIB), { maxLength: 6 }), (lengths) => {
       const fields = fieldsOf(lengths);
-      const whole = encode(layout, fields);
-      const message = encodeInParts(layout, fields);
-      assert.ok(joined(message).equals(whole));
-      assert.equal(message.length, whole.length);
-      const parts = message instanceof MessageParts ? message.parts : [];
+      const parts = encodeInParts(layout, fields);
+      assert.ok(Buffer.concat(parts).equals(encode(layout, fields)));
       for (const field of fields) assert.equal(parts.includes(field), field.length >= 32 * KIB);
-      if (parts.length > 0) assert.equal(Buffer.concat(parts).readUIntBE(0, 5), whole.length);
     }),
     { seed: 1, numRuns: 100 },
   );
 });
 
 test("a field that would keep much larger memory alive is copied", () => {
-  assert.ok(Buffer.isBuffer(encodeInParts(layout, [Buffer.alloc(MIB).subarray(0, 32 * KIB)])));
+  assert.equal(encodeInParts(layout, [Buffer.alloc(MIB).subarray(0, 32 * KIB)]).length, 1);
 });
 
-/** Opens a stream whose messages both sides can send only in parts. */
 async function openStream(t: TestContext, serve: (call: ServerDuplexStream<Buffer, Buffer[]>) => void) {
-  const { inParts } = serializerInParts((fields: Buffer[]) => encodeInParts(layout, fields));
-  const serialize = Object.assign(() => assert.fail("the message is joined"), { inParts });
+  const serialize = (fields: Buffer[]) => encode(layout, fields);
   const same = (bytes: Buffer) => bytes;
   const codecs = { requestSerialize: serialize, requestDeserialize: same, responseSerialize: serialize, responseDeserialize: same };
   const server = new GrpcServer(peerServerOptions);
@@ -62,7 +54,7 @@ async function openStream(t: TestContext, serve: (call: ServerDuplexStream<Buffe
   return { call, server };
 }
 
-test("messages in parts and whole ones arrive in order in both directions, also beyond the window of the connection", async (t) => {
+test("large and small messages arrive in order in both directions, also beyond the window of the connection", async (t) => {
   const messages = [[40 * KIB], [3], [MIB, 5, 2 * MIB], [], [3 * MIB], [7, 64 * KIB, 64 * KIB], [1]].map(fieldsOf);
   const requests: Buffer[] = [];
   const { call } = await openStream(t, (served) => {
@@ -88,7 +80,7 @@ test("messages in parts and whole ones arrive in order in both directions, also 
 
 // With both senders at once, the connection can block so that neither side notices the end.
 for (const sender of ["client", "server"] as const) {
-  test(`a connection that closes while parts of the ${sender} wait ends the call on both sides`, async (t) => {
+  test(`a connection that closes while messages of the ${sender} wait ends the call on both sides`, async (t) => {
     const message = fieldsOf([MIB, MIB]);
     let state = "new";
     const { call, server } = await openStream(t, (served) => {
@@ -104,11 +96,3 @@ for (const sender of ["client", "server"] as const) {
     await until(() => state === "ended", "the server's call has ended");
   });
 }
-
-test("a server sends parts after the package has loaded its own copy of these modules", async (t) => {
-  await assert.rejects(connect({ brokers: [] }));
-  const message = fieldsOf([40 * KIB]);
-  const { call } = await openStream(t, (served) => served.write(message));
-  const [bytes] = await once(call, "data");
-  assert.ok(encode(layout, message).equals(bytes));
-});
