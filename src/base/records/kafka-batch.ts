@@ -1,6 +1,6 @@
 /**
  * The layout of Kafka's record batch of version 2, which is the body of a frame with `BodyFormat.kafkaBatch`. Numbers are big-endian.
- * protocols/kafka/records/README.md describes how such a batch is stored.
+ * protocols/kafka/listener/records/README.md describes how such a batch is stored.
  */
 
 /** The positions of the fields in the header. */

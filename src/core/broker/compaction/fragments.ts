@@ -1,7 +1,7 @@
 /**
  * A fragment is a part of a batch: records with consecutive offsets, whose bytes are unchanged. Readers get each fragment as a batch.
  *
- * The table of a chunk describes its fragments in order (`queues/state/bytes.ts`). Offsets, times and terms are differences from the fragment
+ * The table of a chunk describes its fragments in order (`formats/bytes.ts`). Offsets, times and terms are differences from the fragment
  * before, so that a fragment costs about 7 bytes, whereas the header of a frame has 128.
  */
 

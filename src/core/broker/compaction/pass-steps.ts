@@ -1,7 +1,7 @@
 /**
  * The steps of a pass. A pass begins with an empty entry of kind `compactionBegin`, and each step is an entry of kind `compactionStep`.
  *
- * Format (`queues/state/bytes.ts`): the version 1, the pass, the sequence, 0 for a chunk or 1 for the end, and then the fields in the order of `encodeStep`.
+ * Format (`formats/bytes.ts`): the version 1, the pass, the sequence, 0 for a chunk or 1 for the end, and then the fields in the order of `encodeStep`.
  */
 
 import { ByteReader, ByteWriter } from "../formats/bytes.js";

@@ -1,4 +1,4 @@
-/** The RPCs of AmqpService. They pass the caller's session on, because `routing/amqp` checks the permissions and writes the audit log. */
+/** The RPCs of AmqpService. They pass the caller's session on, because the functions that they call check the permissions and write the audit log. */
 
 import { createHash } from "node:crypto";
 import type { Edge } from "../../../api/edge.js";

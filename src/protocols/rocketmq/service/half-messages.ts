@@ -1,4 +1,4 @@
-/** Stores, decides and lists half messages through any broker. The callers check permissions. broker/half-messages/README.md has the design. */
+/** Stores, decides and lists half messages through any broker. The callers check permissions. state/README.md has the design. */
 import { createHash } from "node:crypto";
 import type { CallContext } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";

@@ -1,4 +1,4 @@
-/** The requests of Kafka's consumer protocol (KIP-848). `broker/kafka-groups/consumer/README.md` explains the protocol. */
+/** The requests of Kafka's consumer protocol (KIP-848). `state/groups/consumer/README.md` explains the protocol. */
 import { QuireError } from "../../../../base/errors.js";
 import { ErrorCode } from "../../protocol/error-codes.js";
 import { ConsumerGroupDescribe, type DescribedGroup } from "../../protocol/generated/consumer-group-describe.js";

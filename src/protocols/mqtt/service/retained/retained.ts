@@ -40,7 +40,7 @@ const SOURCES_AT_A_TIME = 16;
 /** A listing returns an empty page after this many requests without a match. */
 const EMPTY_REQUESTS_MAX = 64;
 
-/** The retained messages of the cluster. `broker/mqtt/retained/README.md` has the design. All methods throw a `QuireError` if a leader does not answer. */
+/** The retained messages of the cluster. `state/retained/README.md` has the design. All methods throw a `QuireError` if a leader does not answer. */
 export class Retained implements RetainedMessages {
   readonly #routing: MqttRouting;
   readonly #mappings: Mappings;

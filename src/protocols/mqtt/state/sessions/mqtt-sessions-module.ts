@@ -2,7 +2,7 @@ import { EntryKind } from "../../../../base/records/entry-kind.js";
 import type { PartitionModule } from "../../../../core/broker/partition/partition-module.js";
 import { CoordinatorState } from "./coordinator-state.js";
 
-/** `routing/mqtt/coordinator` manages the partitions that this broker leads. */
+/** `service/coordinator` manages the partitions that this broker leads. */
 export const mqttSessionsModule: PartitionModule = {
   name: "mqtt-sessions",
   entryKinds: [EntryKind.mqttSteps],
