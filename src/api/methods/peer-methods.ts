@@ -15,7 +15,8 @@ const carrying = (rpc: PeerRpc) => ({
   deadlineMs: ADMIN_MS,
   writes: true,
   needs: ({ json }: Json, { peers }: Lookup) => peers.needs(rpc, JSON.parse(json)),
-  ids: ({ json }: Json, { peers }: Lookup) => ({ queues: [peers.queueId(rpc, JSON.parse(json)) ?? 0] }),
+  // A request can contain a whole record, so it is not parsed in vain.
+  ids: ({ json }: Json, { peers }: Lookup) => (peers.hasQueueIds(rpc) ? { queues: [peers.queueId(rpc, JSON.parse(json)) ?? 0] } : {}),
   handle: async ({ peers }: Lookup, { json }: Json, call: CallContext) => ({ json: JSON.stringify(await peers.answer(rpc, JSON.parse(json), call)) }),
 });
 

@@ -1,5 +1,5 @@
 import type { Permission } from "../../../base/access/access.js";
-import { assert } from "../../../base/assert.js";
+import { assert, InvariantError } from "../../../base/assert.js";
 import type { OpenBytePipe, PipeRpc } from "../../../base/byte-pipe.js";
 import type { CallContext } from "../../../base/call-context.js";
 import { QuireError } from "../../../base/errors.js";
@@ -34,6 +34,7 @@ type Named = Pick<BrokerCall<never, unknown>, "kind" | "rpc" | "featureLevel" | 
 export class Peers {
   readonly #options: PeersOptions;
   readonly #rows = new Map<string, Served<unknown>>();
+  readonly #rpcsWithQueueIds = new Set<PeerRpc>();
   readonly #pipeServers = new Map<PipeRpc, (pipe: OpenBytePipe) => void>();
   readonly #lines: Lines;
 
@@ -73,7 +74,7 @@ export class Peers {
     this.#serve<{ readonly requests: readonly Request[] }>(row, {
       needs: ({ requests }) => requests.flatMap((request) => row.needs(request)),
       answer: ({ requests }, call) =>
-        mapSome(requests, row.answersAtATime ?? requests.length, (request) => local(request, call).then((answer): Outcome => ({ answer }), toOutcome)),
+        mapSome(requests, row.answersAtATime ?? requests.length, (request) => local(request, call).then((answer): Outcome => ({ answer }), refusedOutcome)),
     });
     return {
       one: async (request, call) => {
@@ -125,6 +126,11 @@ export class Peers {
     return this.#rowOf(rpc, request).needs(request);
   }
 
+  /** Whether a row of the RPC has a `queueId`. */
+  hasQueueIds(rpc: PeerRpc): boolean {
+    return this.#rpcsWithQueueIds.has(rpc);
+  }
+
   /** See `BrokerCall.queueId`. @throws QuireError UNSUPPORTED for an unknown kind */
   queueId(rpc: PeerRpc, request: PeerMessage): number | undefined {
     return this.#rowOf(rpc, request).queueId?.(request);
@@ -139,6 +145,7 @@ export class Peers {
     const key = keyOf(rpcOf(row), row);
     assert(!this.#rows.has(key), `the request ${key} is defined once`);
     this.#rows.set(key, served as Served<unknown>);
+    if (served.queueId !== undefined) this.#rpcsWithQueueIds.add(rpcOf(row));
   }
 
   #rowOf(rpc: PeerRpc, request: PeerMessage): Served<unknown> {
@@ -169,6 +176,12 @@ const attemptsOf = <Request extends object, Answer>(row: BrokerCall<Request, Ans
   // The other broker answers with the same row.
   remote: (broker: RemoteBroker) => send(broker, row, request) as Promise<Answer>,
 });
+
+/** A broken invariant must stop this process, so it fails the whole call. */
+function refusedOutcome(thrown: unknown): Outcome {
+  if (toRefusal(thrown).cause instanceof InvariantError) throw thrown;
+  return toOutcome(thrown);
+}
 
 function notEnabled({ kind, featureLevel }: Named, present: number): QuireError {
   const message = `the request ${kind} needs feature level ${featureLevel}, and the cluster has level ${present}; upgrade all brokers, then run: quire cluster upgrade`;

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { createMethodTable } from "../../../../src/api/method-table.js";
+import { InvariantError } from "../../../../src/base/assert.js";
 import { type CallContext, ownCall } from "../../../../src/base/call-context.js";
-import type { QuireError } from "../../../../src/base/errors.js";
+import { QuireError, toQuireError } from "../../../../src/base/errors.js";
 import { NEWEST_FEATURE_LEVEL } from "../../../../src/base/feature-level.js";
 import { nodeId } from "../../../../src/base/ids.js";
 import { onTopic } from "../../../../src/server/routing/needs.js";
@@ -9,6 +11,7 @@ import type { PeerCall } from "../../../../src/server/routing/peers/peer-call.js
 import { Peers } from "../../../../src/server/routing/peers/peers.js";
 import type { Routing } from "../../../../src/server/routing/routing.js";
 import { startTestCluster } from "../../../../src/testing/start-test-cluster.js";
+import { operationsPeerService, queuePeerService, transactionPeerService } from "../../../../src/wire/services.js";
 import { Scenario } from "../../../simulation/scenarios/scenario.js";
 
 type Row = PeerCall<{ readonly topic: string }, string>;
@@ -118,4 +121,50 @@ test("a new kind of stream carries values in both directions, in order", () =>
     for (const value of ["a", "b"]) line.send(value);
     await scenario.until(() => received.length === 2);
     assert.deepEqual(received, ["hello a", "hello b"]);
+  }));
+
+test("a broken invariant fails the whole call for several partitions, and a refusal only its own request", () =>
+  Scenario.run(async (scenario) => {
+    const { peers } = scenario.controller?.routing ?? assert.fail();
+    const broken = toQuireError(new InvariantError("broken"));
+    peers.defineForPartitions({
+      kind: "fail",
+      featureLevel: 1,
+      writes: false,
+      needs: () => [],
+      requestsPerCall: () => 1,
+      answer: ({ partition }) => Promise.reject(partition === 0 ? new QuireError("NOT_READY", "later") : broken),
+    });
+    const messageFor = (...partitions: number[]) => ({ kind: "fail", requests: partitions.map((partition) => ({ ...NEWS, partition })) });
+    assert.match(JSON.stringify(await peers.answer("operations", messageFor(0), call)), /NOT_READY/);
+    await assert.rejects(peers.answer("operations", messageFor(0, 1), call), broken);
+  }));
+
+test("the wait for ids parses only the requests of an RPC with a row that names a queue group", () =>
+  Scenario.run(async (scenario) => {
+    const routing = scenario.controller?.routing ?? assert.fail();
+    const methods = createMethodTable();
+    const idsIn = ({ path }: { readonly path: string }, json: string) => methods.get(path)?.ids?.({ json } as never, routing);
+    assert.deepEqual(idsIn(queuePeerService.Ask, '{"kind":"peek","group":7}'), { queues: [7] });
+    assert.deepEqual(idsIn(transactionPeerService.AskTransactions, "not parsed"), {});
+    assert.deepEqual(idsIn(operationsPeerService.Operate, "not parsed"), {});
+    defineGreeting(scenario, { queueId: () => 8 });
+    assert.deepEqual(idsIn(operationsPeerService.Operate, '{"kind":"greet"}'), { queues: [8] });
+  }));
+
+test("a kind is known only on its own RPC, and the members of objects are no kinds", () =>
+  Scenario.run(async (scenario) => {
+    const { peers } = scenario.controller?.routing ?? assert.fail();
+    const strangers = [
+      ["queues", "start-moves"],
+      ["transactions", "change"],
+      ["operations", "partitions"],
+      ["operations", "queues/change"],
+      ["queues", "__proto__"],
+      ["operations", "constructor"],
+    ] as const;
+    for (const [rpc, kind] of strangers) {
+      assert.throws(() => peers.needs(rpc, { kind }), { reason: "UNSUPPORTED" });
+      await assert.rejects(peers.answer(rpc, { kind }, call), { reason: "UNSUPPORTED" });
+    }
   }));
