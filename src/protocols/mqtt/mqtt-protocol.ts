@@ -52,9 +52,10 @@ function createMqttRouting({ routing: core, config, leaderServices, records, rep
   return routing;
 }
 
-async function listen({ config }: Host, { mqtt, clock, random }: MqttRouting<MqttParts>, { port, sockets }: ListenerParts): Promise<Listener> {
-  const { mqttListener } = await import("./listener/mqtt-listener.js");
+async function listen({ config }: Host, routing: MqttRouting<MqttParts>, { port, sockets }: ListenerParts): Promise<Listener> {
+  const { hostSessions, mqttListener } = await import("./listener/mqtt-listener.js");
+  const { clock, random } = routing;
   const settings = mqttConfig(config);
   const hosts = [port.advertise, config.advertise, ...config.http.hosts].map(hostNameOf);
-  return mqttListener({ port: { ...port, fleet: settings }, sockets, hosts, settings, sessions: mqtt.sessions, clock, random });
+  return mqttListener({ port: { ...port, fleet: settings }, sockets, hosts, settings, sessions: hostSessions(routing), clock, random });
 }

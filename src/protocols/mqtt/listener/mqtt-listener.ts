@@ -1,5 +1,9 @@
 import type { Clock } from "../../../base/ports.js";
 import type { ListenerParts, SocketListener } from "../../../server/listener/listener.js";
+import { Host } from "../service/host/host.js";
+import type { MqttParts } from "../service/mqtt-parts.js";
+import type { MqttRouting } from "../service/mqtt-routing.js";
+import type { Sessions } from "../service/session-port.js";
 import { Connection } from "./connection/connection.js";
 import type { MqttEdge } from "./connection/mqtt-edge.js";
 import { Turn } from "./connection/turn.js";
@@ -11,6 +15,12 @@ const LOGIN_MESSAGES = {
 
 export interface MqttListenerOptions extends Pick<ListenerParts, "port" | "sockets">, Pick<MqttEdge, "settings" | "hosts" | "sessions" | "random"> {
   readonly clock: Clock;
+}
+
+/** Makes this broker a host of connections. */
+export function hostSessions(routing: MqttRouting<MqttParts>): Sessions {
+  routing.mqtt.sessions ??= new Host(routing);
+  return routing.mqtt.sessions;
 }
 
 /** Returns the server for MQTT clients. */

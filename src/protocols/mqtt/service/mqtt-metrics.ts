@@ -26,7 +26,7 @@ export function addMqttMetrics(brokerMetrics: Metrics, { mqtt }: MqttRouting<Mqt
   metrics.gauge("quire_mqtt_retained_bytes", (each) => each(retained("bytes"), {}));
   for (const way of ["received", "delivered"] as const) {
     metrics.total(`quire_mqtt_${way}_total`, (each) => {
-      for (const [qos, count] of mqtt.sessions.traffic[way].entries()) each(count, { qos: String(qos) });
+      for (const qos of [0, 1, 2] as const) each(mqtt.sessions?.traffic[way][qos] ?? 0, { qos: String(qos) });
     });
   }
   metrics.total("quire_mqtt_dropped_total", (each) => {

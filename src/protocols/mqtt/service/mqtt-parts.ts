@@ -8,7 +8,7 @@ import { Coordinators } from "./coordinator/coordinators.js";
 import { DroppedMessages } from "./dropped-messages.js";
 import { MessageCache } from "./feed/message-cache.js";
 import { SourceRanges } from "./feed/source-ranges.js";
-import { Host } from "./host/host.js";
+import type { Host } from "./host/host.js";
 import { LineCalls } from "./line-calls.js";
 import { LocalMappings } from "./mappings/local-mappings.js";
 import type { Mappings } from "./mappings-port.js";
@@ -26,9 +26,10 @@ export class MqttParts {
   readonly ranges: SourceRanges;
   readonly cache: MessageCache;
   readonly coordinators: Coordinators;
-  readonly sessions: Host;
   readonly operator: MqttOperator;
   readonly producerIds: ProducerIds;
+  /** The listener sets it before it accepts a connection, so a broker without one does not load this code. */
+  sessions: Host | undefined;
   readonly #stopping = new AbortController();
 
   constructor(routing: MqttRouting<MqttParts>) {
@@ -42,7 +43,6 @@ export class MqttParts {
     this.ranges = new SourceRanges(routing, this.calls);
     this.cache = new MessageCache(routing);
     this.coordinators = new Coordinators(routing, this.calls);
-    this.sessions = new Host(routing);
     this.operator = new MqttOperator(routing, this.calls);
     this.producerIds = routing.ownProducerIds;
   }
@@ -56,6 +56,6 @@ export class MqttParts {
     this.retained.close();
     this.backup.close();
     this.coordinators.close();
-    this.sessions.fanOut.close();
+    this.sessions?.fanOut.close();
   }
 }

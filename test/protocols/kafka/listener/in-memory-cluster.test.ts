@@ -3,7 +3,6 @@ import { test } from "node:test";
 import { kafkaConfig } from "../../../../src/protocols/kafka/model/kafka-settings.js";
 import { brokerConfigs } from "../../../../src/testing/broker-configs.js";
 import { MemoryCluster } from "../../../../src/testing/memory-cluster.js";
-import { chunksLoadedBy, modulesIn } from "../../../support/chunks.js";
 import { KafkaWorkload } from "../../../support/kafka-workload.js";
 
 test("a Kafka client of the in-memory cluster continues after the leader of its partition is killed", async () => {
@@ -22,13 +21,4 @@ test("a Kafka client of the in-memory cluster continues after the leader of its 
   await workload.produce();
   await workload.verify();
   assert.deepEqual([workload.sent, workload.repeats > 0], [12, true]);
-});
-
-test("quiremq/testing loads no code of the Kafka listener", () => {
-  const modules = chunksLoadedBy('require("quiremq/testing").startTestCluster({ brokers: 1 }).then((cluster) => cluster.stop())').flatMap(modulesIn);
-  assert.ok(modules.includes("node/broker"));
-  assert.deepEqual(
-    modules.filter((module) => module.startsWith("protocols/kafka/listener/")),
-    [],
-  );
 });

@@ -197,7 +197,7 @@ testOnStage("a subscriber that does not read holds up no other, and gets its mes
   for (const client of [slow, quick, publisher]) await client.connect();
   for (const client of [slow, quick]) await client.subscribe(ALL_NAMES, { qos: 0 });
   slow.socket.pause();
-  const queued = (): number | undefined => stage.run.accepting.routing?.mqtt.sessions.memory.queued;
+  const queued = (): number | undefined => stage.run.accepting.routing?.mqtt.sessions?.memory.queued;
   let count = 0;
   for (; queued() !== 2; count++) {
     assert.ok(count < 100, "the socket fills up");

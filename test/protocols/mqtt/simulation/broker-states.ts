@@ -24,6 +24,6 @@ export function leftovers(brokers: readonly SimBroker[], { withSessions = false 
         ...(withSessions && { bytes, byConnection, sessions: sessions.byClientId.size, lists: backlogs.lists.size, tracks: backlogs.tracks.size }),
       });
     });
-    return [...ofCoordinators, ...named(`host ${nodeId}`, routing?.mqtt.sessions.memory ?? {})];
+    return [...ofCoordinators, ...named(`host ${nodeId}`, routing?.mqtt.sessions?.memory ?? {})];
   });
 }

@@ -40,7 +40,7 @@ export class LocalState {
   constructor(routing: MqttRouting<MqttParts>) {
     this.#routing = routing;
     this.#hosted = new Census(routing.clock, function* () {
-      for (const session of routing.mqtt.sessions.all()) yield session.isStored ? {} : session.describe();
+      for (const session of routing.mqtt.sessions?.all() ?? []) yield session.isStored ? {} : session.describe();
     });
   }
 
@@ -76,7 +76,10 @@ export class LocalState {
 
   hostedClients(query: ListQuery): Promise<Page<MqttClient>> {
     const { clock, mqtt } = this.#routing;
-    return scanPage(clock, mqtt.sessions.all(), query, { select: (each) => (each.isStored ? undefined : ifSelected(each.describe(), query)), keyOf });
+    return scanPage(clock, mqtt.sessions?.all() ?? [].values(), query, {
+      select: (each) => (each.isStored ? undefined : ifSelected(each.describe(), query)),
+      keyOf,
+    });
   }
 
   async storedClient(id: ReplicaSetId, clientId: string): Promise<StoredDetail | null> {
@@ -87,7 +90,7 @@ export class LocalState {
   }
 
   async hostedClient(connectionId: ConnectionId & { readonly partition: ReplicaSetId }): Promise<HostedDetail | null> {
-    const session = this.#routing.mqtt.sessions.at(connectionId.partition, connectionId);
+    const session = this.#routing.mqtt.sessions?.at(connectionId.partition, connectionId);
     return session === undefined ? null : { client: session.describe(), filters: session.filters() };
   }
 

@@ -76,7 +76,7 @@ export class SessionBackup {
 
   /** `checkPage` must have accepted the page. */
   async stage(coordinator: number, origin: string, number: number, page: string): Promise<void> {
-    if (number === 0) await this.#routing.mqtt.sessions.prepare();
+    if (number === 0) await this.#routing.mqtt.coordinators.prepare();
     await this.#step(coordinator, { kind: "stage", origin, number, page });
   }
 

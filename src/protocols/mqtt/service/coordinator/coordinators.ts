@@ -1,15 +1,18 @@
+import { countdown, ownCall } from "../../../../base/call-context.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import { onAbort } from "../../../../base/on-abort.js";
 import { metadataNotRead } from "../../../../base/refusals.js";
 import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import { findState, type PartitionState } from "../../../../core/broker/partition/partition-state.js";
 import type { Dial } from "../../../../server/routing/peers/lines.js";
+import { mqttLimits } from "../../model/mqtt-limits.js";
 import { CoordinatorState } from "../../state/sessions/coordinator-state.js";
 import type { Membership } from "../../state/sessions/steps.js";
 import { SESSIONS_LINE } from "../coordinator-notes.js";
 import { partitionAt } from "../feed/source-ranges.js";
 import type { LeaderCall, LeaderCalls } from "../leader-calls-port.js";
 import type { MqttRouting, SharedParts } from "../mqtt-routing.js";
+import { retrying } from "../retrying.js";
 import { Coordinator } from "./coordinator.js";
 import { HostRequests } from "./host-requests.js";
 import { TICK_MS } from "./leadership.js";
@@ -27,6 +30,7 @@ export class Coordinators {
   readonly #routing: MqttRouting<CoordinatorParts>;
   readonly #led = new Map<ReplicaSetId, Coordinator>();
   readonly #unwatch: () => void;
+  #preparing: Promise<void> | undefined;
 
   constructor(routing: MqttRouting<CoordinatorParts>, calls: LeaderCalls) {
     this.#routing = routing;
@@ -58,6 +62,21 @@ export class Coordinators {
       if (replica.serving) clock.after(TICK_MS, () => this.#refresh());
     });
     return coordinator;
+  }
+
+  /** Creates the coordinators and the default topic at the first use of MQTT. @throws QuireError */
+  prepare(): Promise<void> | undefined {
+    const routing = this.#routing;
+    if (routing.view.topic(MQTT_TOPIC) !== undefined) return undefined;
+    const call = ownCall(countdown(routing.clock, mqttLimits.requestMs));
+    const create = async (): Promise<void> => {
+      await routing.mqtt.mappings.prepare();
+      await routing.mqtt.controllerCalls.ensureCoordinators(call);
+    };
+    this.#preparing ??= retrying(routing, routing.mqtt.stopped, create, ({ retry }) => retry === "never" || call.remainingMs() === 0).finally(() => {
+      this.#preparing = undefined;
+    });
+    return this.#preparing;
   }
 
   close(): void {

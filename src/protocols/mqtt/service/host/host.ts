@@ -1,8 +1,6 @@
 import { authorOf } from "../../../../base/access/authors.js";
-import { countdown, ownCall } from "../../../../base/call-context.js";
 import type { ReplicaSetId } from "../../../../base/ids.js";
 import type { Counter } from "../../../../base/ports.js";
-import { MQTT_TOPIC } from "../../../../base/topics/coordinator-topic.js";
 import { NameAccess } from "../../../../server/security/name-access.js";
 import { bytesOfRecord, recordOfMessage } from "../../model/message-record.js";
 import { mqttLimits } from "../../model/mqtt-limits.js";
@@ -11,7 +9,6 @@ import type { CoordinatorParts } from "../coordinator/coordinators.js";
 import { type Connected, coordinatorOf, pendingPublishOf } from "../coordinator-notes.js";
 import { nameRefusal, preparedHome, sizeRefusal, tooLarge } from "../message-checks.js";
 import type { MqttRouting } from "../mqtt-routing.js";
-import { retrying } from "../retrying.js";
 import type { Session, SessionClient, SessionRequest, Sessions } from "../session-port.js";
 import { CoordinatorLine } from "./coordinator-line.js";
 import { FanOut } from "./fan-out.js";
@@ -31,7 +28,6 @@ export class Host implements Sessions, HostParts {
   readonly #lines = new Map<ReplicaSetId, CoordinatorLine>();
   #id: string | undefined;
   #shortenedDeliveries: Counter | undefined;
-  #preparing: Promise<void> | undefined;
 
   constructor(routing: MqttRouting<CoordinatorParts>) {
     this.routing = routing;
@@ -49,7 +45,7 @@ export class Host implements Sessions, HostParts {
     const access = new NameAccess(call, clientId, this.routing.mqtt.mappings);
     const arrivedMs = this.routing.time.now().latestMs;
     await call.turn({ requestsPerSecond: 1 });
-    await this.prepare();
+    await this.routing.mqtt.coordinators.prepare();
     const will = await this.#willOf(request, access);
     const line = this.lineOf(clientId);
     let state: Connected | undefined;
@@ -68,21 +64,6 @@ export class Host implements Sessions, HostParts {
       void session.close({ will: "send" });
       throw thrown;
     }
-  }
-
-  /** Creates the coordinators and the default topic at the first use of MQTT. @throws QuireError */
-  prepare(): Promise<void> | undefined {
-    const { routing } = this;
-    if (routing.view.topic(MQTT_TOPIC) !== undefined) return undefined;
-    const call = ownCall(countdown(routing.clock, mqttLimits.requestMs));
-    const create = async (): Promise<void> => {
-      await routing.mqtt.mappings.prepare();
-      await routing.mqtt.controllerCalls.ensureCoordinators(call);
-    };
-    this.#preparing ??= retrying(routing, routing.mqtt.stopped, create, ({ retry }) => retry === "never" || call.remainingMs() === 0).finally(() => {
-      this.#preparing = undefined;
-    });
-    return this.#preparing;
   }
 
   *all(): Generator<HostedSession> {

@@ -17,6 +17,19 @@ test("a cluster that never used MQTT answers with nothing, and creates nothing",
     for (const { routing } of mqtt.scenario.brokers) for (const name of ["mqtt", "$mqtt"]) assert.equal(routing?.view.topic(name), undefined);
   }));
 
+test("brokers without the listener answer as hosts without sessions", () =>
+  MqttScenario.run(
+    async (mqtt) => {
+      const admin = mqtt.client.quire.mqtt();
+      await mqtt.broker(1).routing?.mqtt.coordinators.prepare();
+      await mqtt.scenario.sleep(1_000);
+      assert.deepEqual(await admin.summary(), { ...NOTHING, ...COMPLETE });
+      assert.deepEqual(await admin.clients(), { ...COMPLETE, items: [], total: 0, next: undefined });
+      for (const { routing } of mqtt.scenario.brokers) assert.equal(routing?.mqtt.sessions, undefined);
+    },
+    { listeners: [] },
+  ));
+
 test("sessions at coordinators and at hosts are listed, described and deleted, and missing parts are named", () =>
   MqttScenario.run(async (mqtt) => {
     const admin = mqtt.client.quire.mqtt();
