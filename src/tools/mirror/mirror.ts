@@ -167,7 +167,7 @@ export class Mirror {
       if (mirror !== undefined) this.#drop(mirror);
       throw belongsToAmqpQueue(copyName, copy.amqpQueue);
     }
-    if (source.notice !== undefined) this.context.findings.notice(source.name, source.notice);
+    for (const notice of source.notices ?? []) this.context.findings.notice(source.name, notice);
     if (mirror === undefined || copy === undefined || mirror.source.topicId !== source.topicId || mirror.copy.topicId !== copy.topicId) {
       if (mirror !== undefined) this.#drop(mirror);
       this.#hasNewTopics ||= mirror !== undefined;

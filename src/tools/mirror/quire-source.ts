@@ -18,7 +18,7 @@ export function quireSource({ source, target, stateKinds }: Record<"source" | "t
     async topics(isChosen) {
       const chosen = (await source.topics()).filter(({ name }) => isChosen(name));
       const notices = await Promise.all(stateKinds.map(({ mirror }) => mirror.topicNotices?.(source)));
-      return chosen.map((topic) => ({ ...topic, settings: settingsForCopy(topic), notice: notices.map((noticeOf) => noticeOf?.(topic)).find(Boolean) }));
+      return chosen.map((topic) => ({ ...topic, settings: settingsForCopy(topic), notices: notices.flatMap((noticeOf) => noticeOf?.(topic) ?? []) }));
     },
     read: (at, offset, options) => copier.read(at, offset, options),
     endOffsets: (topic) => source.topic(topic).offsets("latest"),

@@ -1,11 +1,14 @@
 /** The kinds of state that decide who may do what. */
 import { isDeepStrictEqual } from "node:util";
 import type { Quota } from "../../base/access/access.js";
+import { QuireError } from "../../base/errors.js";
+import { SECURITY_LEVEL } from "../../base/feature-level.js";
 import { namedThings } from "../../base/text/named-things.js";
+import type { UserDescription } from "../../client/index.js";
 import { quotas, rules, users } from "../cluster-file/sections/access.js";
 import { deadLetterRoutes, hiddenAuthors, suspendedIn } from "./authored-routes.js";
 import { accessOf } from "./searches.js";
-import type { RestoreView, StateKind } from "./state-kind.js";
+import type { MirrorView, RestoreView, StateKind } from "./state-kind.js";
 
 async function keptAccess({ quire: { security }, plan: { access: saved } }: RestoreView): Promise<string[]> {
   if (saved === undefined) return [];
@@ -33,6 +36,21 @@ export const access: StateKind = {
 
 const namedSecrets = (names: readonly string[]): string[] => namedThings(names, "user", "the passwords and tokens of");
 
+const hasSecret = ({ hasPassword, tokens }: UserDescription): boolean => hasPassword || tokens.length > 0;
+
+/** Names the users whom the target has too, but without any secret. The search of `access` names missing users, and a denied list. */
+async function lackingSecrets({ source, target, featureLevel }: MirrorView): Promise<string[]> {
+  if (featureLevel < SECURITY_LEVEL) return [];
+  try {
+    const [own, copies] = await Promise.all([source.security.users(), target.security.users()]);
+    const withoutSecret = new Set(copies.flatMap((user) => (hasSecret(user) ? [] : user.name)));
+    return namedSecrets(own.flatMap((user) => (hasSecret(user) && withoutSecret.has(user.name) ? user.name : [])));
+  } catch (thrown) {
+    if (thrown instanceof QuireError && thrown.reason === "PERMISSION_DENIED") return [];
+    throw thrown;
+  }
+}
+
 export const secrets: StateKind = {
   name: "secrets",
   title: "**passwords, API tokens and access keys**",
@@ -41,11 +59,10 @@ export const secrets: StateKind = {
     omitted: "`restore` lists the users who need new ones",
     find: ({ manifest }) => namedSecrets(manifest.access?.users.flatMap(({ name, hasPassword, tokens }) => (hasPassword || tokens > 0 ? name : [])) ?? []),
   },
-  mirror: { omitted: "", notNamedBecause: "their users are named" },
+  mirror: { omitted: "", find: lackingSecrets },
   definition: {
     omitted: "",
-    find: async ({ quire }) =>
-      namedSecrets((await quire.security.users()).flatMap(({ name, hasPassword, tokens }) => (hasPassword || tokens.length > 0 ? name : []))),
+    find: async ({ quire }) => namedSecrets((await quire.security.users()).flatMap((user) => (hasSecret(user) ? user.name : []))),
   },
 };
 

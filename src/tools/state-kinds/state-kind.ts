@@ -41,7 +41,7 @@ interface InBackup {
 }
 
 interface InMirror {
-  /** Returns a function that says what the copy of a topic lacks. A topic gets the notice of the first kind that has one. */
+  /** Returns a function that says what the copy of a topic lacks. */
   topicNotices(source: Quire): Promise<(topic: TopicDescription) => string | undefined>;
 }
 

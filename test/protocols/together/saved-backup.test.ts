@@ -20,6 +20,7 @@ import { topicChoice } from "../../../src/tools/mirror/topic-choice.js";
 import { coreKinds } from "../../../src/tools/state-kinds/core-kinds.js";
 import { leftOutOfExport, leftOutOfRestore } from "../../../src/tools/state-kinds/left-out.js";
 import { MemoryStore } from "../../core/object-store/memory-store.js";
+import { setUp } from "../../tools/mirror/queue-mirror-scene.js";
 
 const { signal } = new AbortController();
 const ID = "20300101-000003-089";
@@ -114,7 +115,7 @@ test("a mirror and an export name each omitted kind that exists, and none that d
   const choice = topicChoice({ topics: ["*"], exclude: [], groups: ["*"], prefix: "" });
   const namedBy = async (source: typeof quire, kinds: typeof stateKinds) => {
     const mirror = quireSource({ source, target: empty, stateKinds: kinds });
-    const notices = (await mirror.topics(() => true)).flatMap(({ notice }) => notice ?? []);
+    const notices = (await mirror.topics(() => true)).flatMap((topic) => topic.notices ?? []);
     return { mirror: [...(await mirror.leftOut(choice)), ...notices], definition: await leftOutOfExport(source, kinds) };
   };
   assert.deepEqual(await namedBy(empty, stateKinds), { mirror: [], definition: [] });
@@ -130,6 +131,12 @@ test("a mirror and an export name each omitted kind that exists, and none that d
   await topic.queue("run").pause();
   await quire.topic(SCHEMAS_TOPIC).create({ partitions: 1, settings: { cleanup: "compact" } });
   await quire.security.createToken({ user: "alice" });
+  // Only carol has a secret in the source, and exists without one in the target.
+  for (const { security } of [quire, empty]) for (const user of ["carol", "dave", "erin"]) await security.createUser(user);
+  for (const user of ["carol", "dave"]) await quire.security.createToken({ user });
+  await empty.security.createToken({ user: "dave" });
+  const ofSecrets = (await namedBy(quire, stateKinds)).mirror.filter((text) => text.includes("passwords"));
+  assert.deepEqual(ofSecrets, ["the passwords and tokens of 1 user (carol)"]);
 
   const unnamed: string[] = [];
   for (const kind of stateKinds) {
@@ -141,4 +148,12 @@ test("a mirror and an export name each omitted kind that exists, and none that d
   }
   // Only suspended routes lose anything with their authors; authors.test.ts has those.
   assert.deepEqual(unnamed, ["mirror: authors of routes", "definition: authors of routes"]);
+});
+
+test("a mirror names the state of both protocols if MQTT is mapped to an AMQP stream", async (context) => {
+  const { quire, round } = await setUp(context, "events");
+  await quire.amqp().declare("queue", { name: "events", arguments: { "x-queue-type": "stream" } });
+  await quire.mqtt().map("events/#", "events");
+  await quire.topic("events").send(1);
+  assert.match(await round(), /^events: belongs to an AMQP queue.*\nevents: holds MQTT messages.*$/);
 });
