@@ -307,12 +307,6 @@ export const coreMetrics = {
     labels: ["route"],
     help: "Attempts to move records that were refused, because no author of the route has the permissions.",
   },
-  // Queue groups of the core count these too.
-  quire_amqp_dead_letters_total: {
-    type: "counter",
-    labels: ["reason", "outcome"],
-    help: "AMQP messages that left their queue as dead letters, by reason. The outcome is routed, discarded or kept.",
-  },
   quire_feeds: {
     type: "gauge",
     labels: [],

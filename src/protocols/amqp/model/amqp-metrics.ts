@@ -15,6 +15,11 @@ export const amqpMetrics = {
     labels: ["outcome"],
     help: "Messages of AMQP clients: routed to a queue, or unroutable and then returned or dropped. Routed messages that a queue refused also count as refused.",
   },
+  quire_amqp_dead_letters_total: {
+    type: "counter",
+    labels: ["reason", "outcome"],
+    help: "AMQP messages that left their queue as dead letters, by reason. The outcome is routed, discarded or kept.",
+  },
   quire_amqp_stream_skipped_total: {
     type: "counter",
     labels: [],

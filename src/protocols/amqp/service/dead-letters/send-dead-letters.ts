@@ -1,7 +1,9 @@
 import { countdown, ownCall } from "../../../../base/call-context.js";
 import type { QuireError } from "../../../../base/errors.js";
+import { metricsOf } from "../../../../base/metrics/metrics-of.js";
 import { ownSessionCall } from "../../../../server/routing/streams/own-session-call.js";
 import type { SessionCall } from "../../../../server/security/session-call.js";
+import { amqpMetrics } from "../../model/amqp-metrics.js";
 import type { DeathReason } from "../../model/death-reason.js";
 import type { AmqpMessage } from "../../model/message.js";
 import { recordOfMessage } from "../../model/message-record.js";
@@ -44,7 +46,7 @@ export async function sendDeadLetters(routing: AmqpRouting, queue: AmqpQueueSpec
   await Promise.all([...copies].map(([target, own]) => publishCopies(target, own, call, refusals)));
   for (const [position, { reason }] of letters.entries()) {
     const outcome = routed.has(position) ? "routed" : "discarded";
-    if (!refusals.has(position)) routing.brokerMetrics.counter("quire_amqp_dead_letters_total", { reason, outcome }).add();
+    if (!refusals.has(position)) metricsOf(routing.brokerMetrics, amqpMetrics).counter("quire_amqp_dead_letters_total", { reason, outcome }).add();
   }
   return refusals;
 }

@@ -1,12 +1,14 @@
 import { assert } from "../../../../base/assert.js";
 import { type QuireError, type Reason, toQuireError } from "../../../../base/errors.js";
 import { MIB, queueLimits } from "../../../../base/limits.js";
+import { metricsOf } from "../../../../base/metrics/metrics-of.js";
 import type { Timer } from "../../../../base/ports.js";
 import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.js";
 import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
 import type { ExchangeLetter } from "../../../../core/broker/queues/queues-port.js";
 import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
 import type { DeadReason } from "../../../../core/broker/queues/state/queue-steps.js";
+import { amqpMetrics } from "../../model/amqp-metrics.js";
 import type { DeathReason } from "../../model/death-reason.js";
 import type { ServedQueue } from "../../model/topology.js";
 
@@ -215,7 +217,10 @@ export class ExchangeLetters {
     const { writer, services } = this.#partition;
     for (const offset of offsets) {
       this.#forget(offset);
-      if (outcome !== "routed") services.metrics.counter("quire_amqp_dead_letters_total", { reason: this.#reasonOf(offset), outcome }).add();
+      if (outcome !== "routed")
+        metricsOf(services.metrics, amqpMetrics)
+          .counter("quire_amqp_dead_letters_total", { reason: this.#reasonOf(offset), outcome })
+          .add();
     }
     if (offsets.length > 0) writer.add({ kind: "bury", group: this.#group.info.id, offsets, holdsKeys: false, forgets: outcome !== "kept" });
   }

@@ -1,10 +1,12 @@
 import { queueLimits } from "../../../../base/limits.js";
+import { metricsOf } from "../../../../base/metrics/metrics-of.js";
 import { OffsetSet } from "../../../../core/broker/formats/offset-set.js";
 import type { DispatcherGroup } from "../../../../core/broker/queues/dispatch/dispatcher-group.js";
 import type { LedQueuePartition } from "../../../../core/broker/queues/leader/led-partition.js";
 import type { GroupState } from "../../../../core/broker/queues/state/group-state.js";
 import type { GroupStep } from "../../../../core/broker/queues/state/queue-steps.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
+import { amqpMetrics } from "../../model/amqp-metrics.js";
 
 const REASONS = ["maxlen", "expired"] as const;
 type Reason = (typeof REASONS)[number];
@@ -67,7 +69,8 @@ export class Removals {
     this.#proposed += offsets.length;
     writer.add(step, (outcome) => {
       if (outcome instanceof Error) return;
-      if (step.kind === "skip") services.metrics.counter("quire_amqp_dead_letters_total", { reason, outcome: "discarded" }).add(outcome.count);
+      if (step.kind === "skip")
+        metricsOf(services.metrics, amqpMetrics).counter("quire_amqp_dead_letters_total", { reason, outcome: "discarded" }).add(outcome.count);
       this.#proposed -= offsets.length;
       for (const offset of offsets) this.offsets.delete(offset);
       this.#applied();
