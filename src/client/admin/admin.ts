@@ -9,9 +9,10 @@ import { turnsTieringOn } from "../../base/topics/tiering.js";
 import { TIMESTAMP_TYPES, usesAppendTime } from "../../base/topics/timestamp-type.js";
 import type { TopicMessage } from "../../wire/generated/messages.js";
 import { adminService, clusterService } from "../../wire/services.js";
-import type { CallLimits } from "../connection/calls.js";
+import { type CallLimits, LIMIT_NAMES } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, refuse } from "../options/option-checks.js";
+import { allPages } from "../shared/all-pages.js";
 import { type ClusterDescription, clusterDescription } from "./cluster-description.js";
 import {
   type CreateTopicOptions,
@@ -22,7 +23,6 @@ import {
   type UpdateTopicOptions,
 } from "./topic-description.js";
 
-const LIMIT_NAMES = ["timeoutMs", "signal"];
 const COUNT_NAMES = ["partitions", "replicas", "writeQuorum", "readQuorum"] as const;
 const SETTING_NAMES = [...NUMBER_SETTINGS, "flush", "cleanup", "tiered", "timestampType"] as const;
 const UPDATE_NAMES = ["partitions", "replicas", "writeQuorum", "readQuorum", "settings"] as const;
@@ -86,14 +86,9 @@ export class Admin {
   }
 
   async listTopics(prefix: string, limits: CallLimits): Promise<readonly TopicDescription[]> {
-    const topics: TopicDescription[] = [];
-    for (let pageToken = ""; ; ) {
-      const request = { pageSize: PAGE_SIZE, pageToken, namePrefix: prefix };
-      const page = await this.#metadata.calls.call(adminService.ListTopics, request, pickLimits(limits));
-      topics.push(...page.topics.map(topicDescription));
-      if (page.nextPageToken === "") return topics;
-      pageToken = page.nextPageToken;
-    }
+    const request = { pageSize: PAGE_SIZE, namePrefix: prefix };
+    const pages = await allPages((pageToken) => this.#metadata.calls.call(adminService.ListTopics, { ...request, pageToken }, pickLimits(limits)));
+    return pages.flatMap(({ topics }) => topics.map(topicDescription));
   }
 
   async updateTopic(name: string, change: UpdateTopicOptions): Promise<TopicDescription> {

@@ -1,12 +1,13 @@
 import { QuireError } from "../../base/errors.js";
 import { checkGroupName } from "../../base/names.js";
-import type { DescribeGroupResponse, GroupMemberMessage, GroupPartitionMessage, ResetAnswerMessage } from "../../wire/generated/messages.js";
+import type { ResetAnswerMessage } from "../../wire/generated/messages.js";
 import { groupService } from "../../wire/services.js";
 import { fromStatus } from "../../wire/status.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, refuse } from "../options/option-checks.js";
 import { type TopicPosition, toPositionMessage } from "../read/topic-position.js";
+import { allPages } from "../shared/all-pages.js";
 import {
   type GroupDescription,
   type GroupSummary,
@@ -67,31 +68,20 @@ export class Groups {
   }
 
   async #list(selection: { readonly namePrefix: string; readonly kafka: boolean }, limits: CallLimits): Promise<readonly GroupSummary[]> {
-    const groups: GroupSummary[] = [];
-    for (let pageToken = ""; ; ) {
-      const page = await this.#metadata.calls.call(groupService.ListGroups, { pageSize: PAGE_SIZE, pageToken, ...selection }, limits);
-      groups.push(...page.groups.map(groupSummary));
-      if (page.nextPageToken === "") return groups;
-      pageToken = page.nextPageToken;
-    }
+    const pages = await allPages((pageToken) => this.#metadata.calls.call(groupService.ListGroups, { pageSize: PAGE_SIZE, pageToken, ...selection }, limits));
+    return pages.flatMap(({ groups }) => groups.map(groupSummary));
   }
 
   /** Returns the members of a group, and its partitions with their owners, offsets and lag. @throws QuireError GROUP_NOT_FOUND, INVALID_NAME */
   async describe(group: string, { kafka = false, ...limits }: GroupOptions = {}): Promise<GroupDescription> {
     const named = nameFields(group, kafka);
-    const members: GroupMemberMessage[] = [];
-    const partitions: GroupPartitionMessage[] = [];
-    let page: DescribeGroupResponse | undefined;
-    while (page === undefined || page.nextPageToken !== "") {
-      page = await this.#metadata.calls.call(groupService.DescribeGroup, { ...named, pageToken: page?.nextPageToken ?? "" }, limits);
-      members.push(...page.members);
-      partitions.push(...page.partitions);
-    }
-    if (page.summary === null) throw new QuireError("INTERNAL", "the broker's answer lacks the group");
+    const pages = await allPages((pageToken) => this.#metadata.calls.call(groupService.DescribeGroup, { ...named, pageToken }, limits));
+    const summary = pages.at(-1)?.summary ?? null;
+    if (summary === null) throw new QuireError("INTERNAL", "the broker's answer lacks the group");
     return {
-      ...groupSummary(page.summary),
-      memberList: members.map(memberDescription),
-      partitions: partitions.map(kafka ? kafkaPartitionDescription : partitionDescription),
+      ...groupSummary(summary),
+      memberList: pages.flatMap(({ members }) => members).map(memberDescription),
+      partitions: pages.flatMap(({ partitions }) => partitions).map(kafka ? kafkaPartitionDescription : partitionDescription),
     };
   }
 

@@ -10,7 +10,7 @@ import type { PartitionTargetMessage, PlanMovesRequest } from "../../wire/genera
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { operationsService } from "../../wire/services.js";
-import type { CallLimits } from "../connection/calls.js";
+import { type CallLimits, LIMIT_NAMES } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, refuse } from "../options/option-checks.js";
 import {
@@ -56,7 +56,6 @@ export interface WaitOptions<Progress> extends CallLimits {
   readonly onError?: (error: QuireError) => void;
 }
 
-const LIMIT_NAMES = ["timeoutMs", "signal"];
 const SELECTION_NAMES = ["topic", "partition", ...LIMIT_NAMES];
 const WAIT_NAMES = ["onProgress", "onError", ...LIMIT_NAMES];
 const POLL_MS_MIN = 50;

@@ -4,10 +4,11 @@ import { accessKeysNotEnabled } from "../../base/refusals.js";
 import type { Init } from "../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../wire/method.js";
 import { securityService } from "../../wire/services.js";
-import type { CallLimits, Calls } from "../connection/calls.js";
+import { type CallLimits, type Calls, LIMIT_NAMES } from "../connection/calls.js";
 import type { ClientOptions } from "../options/connect-options.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { plaintextError } from "../options/security-options.js";
+import { allPages } from "../shared/all-pages.js";
 import { type Caller, type CreatedToken, tokenDescription, type UserDescription, userDescription } from "./security-description.js";
 
 export interface CreateUserOptions extends CallLimits {
@@ -38,7 +39,6 @@ export interface CreateTokenOptions extends CallLimits {
 /** An access rule. `deny` is false by default, and a rule for the cluster needs no `name`. */
 export type RuleOptions = Omit<AccessRule, "deny" | "name"> & Partial<Pick<AccessRule, "deny" | "name">>;
 
-const LIMIT_NAMES = ["timeoutMs", "signal"];
 const QUOTA_NUMBERS = ["bytesInPerSecond", "bytesOutPerSecond", "recordsInPerSecond", "recordsOutPerSecond", "requestsPerSecond", "connections"] as const;
 const WHOLE = { value: 0, min: 0, max: Number.MAX_SAFE_INTEGER };
 const PAGE_SIZE = 1_000;
@@ -191,17 +191,12 @@ export class Security {
     }
   }
 
-  async #pages<Request, Page extends { readonly nextPageToken: string }>(
+  #pages<Request, Page extends { readonly nextPageToken: string }>(
     method: UnaryMethod<Request, Page>,
     request: Init<Request>,
     limits: CallLimits,
   ): Promise<Page[]> {
-    const pages: Page[] = [];
-    do {
-      const pageToken = pages.at(-1)?.nextPageToken ?? "";
-      pages.push(await this.#calls.callUpgraded(method, { ...request, pageSize: PAGE_SIZE, pageToken }, limits));
-    } while (pages.at(-1)?.nextPageToken !== "");
-    return pages;
+    return allPages((pageToken) => this.#calls.callUpgraded(method, { ...request, pageSize: PAGE_SIZE, pageToken }, limits));
   }
 
   #limits({ timeoutMs = this.#options.adminTimeoutMs, signal }: CallLimits): CallLimits {

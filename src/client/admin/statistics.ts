@@ -6,6 +6,7 @@ import { statisticsService } from "../../wire/services.js";
 import type { CallLimits } from "../connection/calls.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
+import { allPages } from "../shared/all-pages.js";
 import {
   type ClusterStatistics,
   clusterStatistics,
@@ -56,14 +57,11 @@ export class Statistics {
   /** Returns all partitions of a topic with their rates, sizes and offsets. @throws QuireError TOPIC_NOT_FOUND, INVALID_NAME */
   async partitions(topic: string, limits: CallLimits = {}): Promise<readonly PartitionStatistics[]> {
     checkTopicName(topic);
-    const partitions: PartitionStatistics[] = [];
-    for (let pageToken = ""; ; ) {
-      const request = { topic, pageSize: PAGE_SIZE.max, pageToken };
-      const page = await this.#metadata.calls.callUpgraded(statisticsService.ListPartitionStatistics, request, limits);
-      partitions.push(...page.partitions.map(partitionStatistics));
-      if (page.nextPageToken === "") return partitions;
-      pageToken = page.nextPageToken;
-    }
+    const request = { topic, pageSize: PAGE_SIZE.max };
+    const pages = await allPages((pageToken) =>
+      this.#metadata.calls.callUpgraded(statisticsService.ListPartitionStatistics, { ...request, pageToken }, limits),
+    );
+    return pages.flatMap(({ partitions }) => partitions.map(partitionStatistics));
   }
 
   /** Returns a page of consumer groups with their lag. @throws QuireError INVALID_SETTING, INVALID_NAME */

@@ -20,6 +20,7 @@ import { fromStatus, isGrpcLimit } from "../../wire/status.js";
 import { type GroupPartitionDescription, partitionDescription } from "../admin/group-description.js";
 import { type TopicDescription, topicDescription } from "../admin/topic-description.js";
 import { configureQueue, type QueueConfiguration } from "../queue/configure-queue.js";
+import { allPages } from "../shared/all-pages.js";
 import { type StoredBatch, storedBatches } from "./chunk-codec.js";
 import { type BackupClient, LeaderCalls } from "./leader-calls.js";
 
@@ -104,13 +105,10 @@ export class BackupCalls {
   /** Asks the controller first, because another broker may not know the newest topics and partitions yet. */
   async topics(): Promise<TopicDescription[]> {
     const { calls, cache } = this.#client.metadata;
-    const topics: TopicDescription[] = [];
-    for (let pageToken = ""; ; ) {
-      const page = await calls.callAt(cache.address(cache.controllerNodeId), adminService.ListTopics, { pageToken, pageSize: limits.pageSize }, {});
-      topics.push(...page.topics.map(topicDescription));
-      if (page.nextPageToken === "") return topics;
-      pageToken = page.nextPageToken;
-    }
+    const pages = await allPages((pageToken) =>
+      calls.callAt(cache.address(cache.controllerNodeId), adminService.ListTopics, { pageToken, pageSize: limits.pageSize }, {}),
+    );
+    return pages.flatMap(({ topics }) => topics.map(topicDescription));
   }
 
   /** Returns the configurations that Kafka clients have set. A list of topics omits them. */
@@ -227,15 +225,12 @@ export class BackupCalls {
 
   /** Empty below feature level 7. */
   async kafkaGroups(): Promise<{ readonly name: string; readonly members: number }[]> {
-    const groups = [];
-    for (let pageToken = ""; ; ) {
-      const request = { kafka: true, pageToken, pageSize: limits.pageSize };
-      const page = await this.#leaders.repeat(() => this.#client.metadata.calls.call(groupService.ListGroups, request));
-      // A broker of an older release lists its own groups instead.
-      groups.push(...page.groups.filter(({ kafka }) => kafka !== null));
-      if (page.nextPageToken === "") return groups;
-      pageToken = page.nextPageToken;
-    }
+    const request = { kafka: true, pageSize: limits.pageSize };
+    const pages = await allPages((pageToken) =>
+      this.#leaders.repeat(() => this.#client.metadata.calls.call(groupService.ListGroups, { ...request, pageToken })),
+    );
+    // A broker of an older release lists its own groups instead.
+    return pages.flatMap(({ groups }) => groups.filter(({ kafka }) => kafka !== null));
   }
 
   /** Returns the committed offsets of a Kafka group in the wanted topics, without those that open transactions hold. Empty if the group does not exist. */
@@ -286,13 +281,10 @@ export class BackupCalls {
   async shareConfigs(): Promise<ShareGroupConfigs[]> {
     if ((await this.currentLevel()) < SHARE_GROUPS_LEVEL) return [];
     const { calls, cache } = this.#client.metadata;
-    const groups: ShareGroupConfigs[] = [];
-    for (let pageToken = ""; ; ) {
-      const page = await calls.callAt(cache.address(cache.controllerNodeId), backupService.ListShareConfigs, { pageToken }, this.#adminLimits());
-      groups.push(...page.groups);
-      if (page.nextPageToken === "") return groups;
-      pageToken = page.nextPageToken;
-    }
+    const pages = await allPages((pageToken) =>
+      calls.callAt(cache.address(cache.controllerNodeId), backupService.ListShareConfigs, { pageToken }, this.#adminLimits()),
+    );
+    return pages.flatMap(({ groups }) => groups);
   }
 
   async restoreShareConfigs(group: ShareGroupConfigs & { readonly replace?: boolean }, signal?: AbortSignal): Promise<void> {
@@ -300,24 +292,20 @@ export class BackupCalls {
   }
 
   async queues(): Promise<RawQueue[]> {
-    const queues: RawQueue[] = [];
-    for (let pageToken = ""; ; ) {
-      const page = await this.#client.metadata.calls.call(queueService.ListQueues, { pageToken, withAuthors: true });
-      for (const { id, topic, group, settings, shareGroup, authorship } of page.queues) {
-        const { filter: message, ...others } = settings ?? {};
-        const filter = normalFilter(message);
-        queues.push({
-          id,
-          topic,
-          group,
-          settings: { ...withoutMarks(others), ...(filter && { filter }) },
-          ...(shareGroup && { shareGroup }),
-          ...authorshipIn({ authorship }),
-        });
-      }
-      if (page.nextPageToken === "") return queues;
-      pageToken = page.nextPageToken;
-    }
+    const pages = await allPages((pageToken) => this.#client.metadata.calls.call(queueService.ListQueues, { pageToken, withAuthors: true }));
+    const queues = pages.flatMap((page) => page.queues);
+    return queues.map(({ id, topic, group, settings, shareGroup, authorship }) => {
+      const { filter: message, ...others } = settings ?? {};
+      const filter = normalFilter(message);
+      return {
+        id,
+        topic,
+        group,
+        settings: { ...withoutMarks(others), ...(filter && { filter }) },
+        ...(shareGroup && { shareGroup }),
+        ...authorshipIn({ authorship }),
+      };
+    });
   }
 
   /** Creates or changes a queue group, and returns its id. */
@@ -326,14 +314,12 @@ export class BackupCalls {
   }
 
   async schedules(): Promise<RawSchedule[]> {
-    const schedules: RawSchedule[] = [];
-    for (let pageToken = ""; ; ) {
-      const page = await this.#client.metadata.calls.call(queueService.ListSchedules, { pageToken, withAuthors: true });
-      for (const { nextMs: _, problem: _problem, heldBy: _heldBy, authorship, ...schedule } of page.schedules)
-        schedules.push({ ...withoutMarks(schedule), ...authorshipIn({ authorship }) });
-      if (page.nextPageToken === "") return schedules;
-      pageToken = page.nextPageToken;
-    }
+    const pages = await allPages((pageToken) => this.#client.metadata.calls.call(queueService.ListSchedules, { pageToken, withAuthors: true }));
+    const schedules = pages.flatMap((page) => page.schedules);
+    return schedules.map(({ nextMs: _, problem: _problem, heldBy: _heldBy, authorship, ...schedule }) => ({
+      ...withoutMarks(schedule),
+      ...authorshipIn({ authorship }),
+    }));
   }
 
   async setSchedule({ authorship, ...schedule }: RawSchedule): Promise<void> {

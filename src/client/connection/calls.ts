@@ -20,6 +20,9 @@ export interface CallLimits {
   readonly signal?: AbortSignal;
 }
 
+/** The names of the options in `CallLimits`. @internal */
+export const LIMIT_NAMES = ["timeoutMs", "signal"];
+
 interface Attempts {
   readonly onOutcomeUnknown?: (() => void) | undefined;
   /** Collects the addresses of brokers that do not know the method. Without it, the first such broker ends the call. */

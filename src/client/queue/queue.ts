@@ -5,11 +5,12 @@ import { DELAY_MS_MAX } from "../../base/waiting.js";
 import type { JobReferenceMessage, QueueMessage } from "../../wire/generated/messages.js";
 import { JOB_STATE_NAMES } from "../../wire/messages/queue-messages.js";
 import { queueService } from "../../wire/services.js";
-import type { CallLimits } from "../connection/calls.js";
+import { type CallLimits, LIMIT_NAMES } from "../connection/calls.js";
 import { checkJobFeatures } from "../connection/check-level.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { jobOptionsOf, type SendJobOptions } from "../produce/send-job-options.js";
+import { allPages } from "../shared/all-pages.js";
 import { configureQueue, type QueueConfiguration } from "./configure-queue.js";
 import { type FlowDescription, flowDescription } from "./flow-description.js";
 import { JobEvents, type JobEventsParts } from "./job-events.js";
@@ -52,7 +53,6 @@ export interface QueueParts extends JobEventsParts {
 
 /** A page of a search examines up to 1,000 jobs. */
 const SEARCH_PAGES = 10;
-const LIMIT_NAMES = ["timeoutMs", "signal"];
 const COUNT = { value: 100, min: 1, max: Number.MAX_SAFE_INTEGER };
 
 /** Shows and administers one queue group. `Topic.queue` returns this object. Its methods throw GROUP_NOT_FOUND if the group does not exist, except `create`. */
@@ -235,12 +235,7 @@ export class Queue {
       for (let at = 0; at < places.length; at += queueLimits.jobsAtOnce) count += (await call({ places: places.slice(at, at + queueLimits.jobsAtOnce) })).count;
       return count;
     }
-    let pageToken = "";
-    do {
-      const page = await call({ all: true, pageToken });
-      count += page.count;
-      pageToken = page.nextPageToken;
-    } while (pageToken !== "");
+    for (const page of await allPages((pageToken) => call({ all: true, pageToken }))) count += page.count;
     return count;
   }
 }
@@ -280,12 +275,6 @@ export async function deleteOnce(remove: (onOutcomeUnknown: () => void) => Promi
 /** Implements `Quire.queues`. @internal */
 export async function listQueues({ calls }: Metadata, options: ListQueuesOptions): Promise<QueueDescription[]> {
   checkNames("queues", options, [...LIMIT_NAMES, "topic", "group"]);
-  const queues: QueueDescription[] = [];
-  let pageToken = "";
-  do {
-    const page = await calls.callUpgraded(queueService.ListQueues, { topic: options.topic, group: options.group, pageToken }, options);
-    queues.push(...page.queues.map(queueDescription));
-    pageToken = page.nextPageToken;
-  } while (pageToken !== "");
-  return queues;
+  const pages = await allPages((pageToken) => calls.callUpgraded(queueService.ListQueues, { topic: options.topic, group: options.group, pageToken }, options));
+  return pages.flatMap(({ queues }) => queues.map(queueDescription));
 }

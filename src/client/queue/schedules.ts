@@ -16,6 +16,7 @@ import { checkJobFeatures } from "../connection/check-level.js";
 import type { Metadata } from "../connection/metadata.js";
 import { checkNames, checkNumber, refuse } from "../options/option-checks.js";
 import { type Headers, type Key, writeRequest } from "../produce/send-options.js";
+import { allPages } from "../shared/all-pages.js";
 import type { Serializer } from "../shared/serializers.js";
 import { deleteOnce } from "./queue.js";
 
@@ -123,14 +124,8 @@ export class Schedules {
   }
 
   async list(topic: string, limits: CallLimits): Promise<ScheduleDescription[]> {
-    const schedules: ScheduleDescription[] = [];
-    let pageToken = "";
-    do {
-      const page = await this.#metadata.calls.callUpgraded(queueService.ListSchedules, { topic, pageToken }, limits);
-      schedules.push(...page.schedules.map(scheduleDescription));
-      pageToken = page.nextPageToken;
-    } while (pageToken !== "");
-    return schedules;
+    const pages = await allPages((pageToken) => this.#metadata.calls.callUpgraded(queueService.ListSchedules, { topic, pageToken }, limits));
+    return pages.flatMap(({ schedules }) => schedules.map(scheduleDescription));
   }
 
   delete(topic: string, name: string, limits: CallLimits): Promise<void> {

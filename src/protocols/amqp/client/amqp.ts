@@ -3,7 +3,7 @@ import { QuireError } from "../../../base/errors.js";
 import { AMQP_RULES_LEVEL } from "../../../base/feature-level.js";
 import { limits } from "../../../base/limits.js";
 import type { StatisticsPage } from "../../../client/admin/statistics-description.js";
-import type { CallLimits, Calls } from "../../../client/connection/calls.js";
+import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.js";
 import type { ClientOptions } from "../../../client/options/connect-options.js";
 import { checkNames, checkNumber } from "../../../client/options/option-checks.js";
 import { plaintextError } from "../../../client/options/security-options.js";
@@ -55,7 +55,6 @@ interface ListDetails {
 /** @internal */
 type StoredObjects = { readonly [Kind in AmqpKind]: readonly (ObjectLists<ListedObjects["queue"]>[Kind][number] & WithAuthorship)[] };
 
-const LIMIT_NAMES = ["timeoutMs", "signal"];
 const LIST_NAMES = ["vhost", "contains", "source", ...LIMIT_NAMES];
 const PAGE_SIZE = { value: 100, min: 1, max: limits.pageSize };
 const NOT_FOUND = ["VHOST_NOT_FOUND", "EXCHANGE_NOT_FOUND", "QUEUE_NOT_FOUND", "POLICY_NOT_FOUND", "BINDING_NOT_FOUND"];

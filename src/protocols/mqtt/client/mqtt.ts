@@ -1,7 +1,7 @@
 import { QuireError } from "../../../base/errors.js";
 import { limits } from "../../../base/limits.js";
 import { shown } from "../../../base/shown.js";
-import type { CallLimits, Calls } from "../../../client/connection/calls.js";
+import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.js";
 import type { ClientOptions } from "../../../client/options/connect-options.js";
 import { checkNames, checkNumber } from "../../../client/options/option-checks.js";
 import type { Init } from "../../../wire/messages/messages.js";
@@ -35,7 +35,6 @@ export interface MqttMappingsRequest {
   readonly defaultPartitions?: number | undefined;
 }
 
-const LIMIT_NAMES = ["timeoutMs", "signal"];
 /** How often `map` and `unmap` try while others change the mappings too. */
 const EDIT_ATTEMPTS = 20;
 
