@@ -1,4 +1,4 @@
-/** The definitions of the public services. The methods that carry batches have hand-written codecs, which are faster than the generated ones. */
+/** The definitions of the core's services. The methods that carry batches have hand-written codecs, which are faster than the generated ones. */
 
 import { decodeAppendRequest, decodeTransactRequest } from "./codecs/append-codec.js";
 import { fetchRequestCodec, fetchResponseCodec } from "./codecs/fetch-codec.js";
@@ -31,8 +31,6 @@ export const statisticsService = service<types.StatisticsService>("quire.v1.Stat
 export const queueService = service<types.QueueService>("quire.v1.QueueService", { Work: { request: workRequestCodec, response: workResponseCodec } });
 export const transactionService = service<types.TransactionService>("quire.v1.TransactionService", { Transact: { decodeRequest: decodeTransactRequest } });
 export const connectionService = service<types.ConnectionService>("quire.v1.ConnectionService");
-export const amqpService = service<types.AmqpService>("quire.v1.AmqpService");
-export const mqttService = service<types.MqttService>("quire.v1.MqttService");
 export const securityService = service<types.SecurityService>("quire.v1.SecurityService");
 
 /** Served only to other brokers, beside the requests that they forward. */

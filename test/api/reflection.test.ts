@@ -3,44 +3,11 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { status } from "@grpc/grpc-js";
-import {
-  adminService,
-  amqpService,
-  backupService,
-  clusterService,
-  connectionService,
-  copyService,
-  fetchService,
-  groupService,
-  mqttService,
-  operationsService,
-  produceService,
-  queueService,
-  securityService,
-  statisticsService,
-  transactionService,
-} from "../../src/wire/services.js";
-import { allMethods } from "../support/all-methods.js";
+import { allMethods, allServices } from "../support/all-methods.js";
 import { PlainClient } from "../system/plain-client.js";
 import { startEdge } from "./edge-fixture.js";
 
-const services = [
-  produceService,
-  fetchService,
-  groupService,
-  queueService,
-  clusterService,
-  adminService,
-  statisticsService,
-  transactionService,
-  securityService,
-  amqpService,
-  mqttService,
-  connectionService,
-  operationsService,
-  copyService,
-  backupService,
-].filter((methods) => Object.values(methods).some(({ path }) => allMethods.has(path)));
+const services = allServices.filter((methods) => Object.values(methods).some(({ path }) => path.startsWith("/quire.v1.")));
 
 for (const version of ["grpc-v1", "grpc-v1alpha"])
   test(`buf curl finds and calls the methods of every service by reflection (${version})`, async (context) => {

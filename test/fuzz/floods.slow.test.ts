@@ -6,12 +6,13 @@ import protobuf from "protobufjs";
 import { MIB } from "../../src/base/limits.js";
 import { MalformedRequest } from "../../src/wire/method.js";
 import { MalformedError } from "../../src/wire/protobuf/proto-reader.js";
-import * as services from "../../src/wire/services.js";
+import { fetchService } from "../../src/wire/services.js";
 import { protoRoot, publicProtoFiles } from "../support/load-proto.js";
 import { growthDuring } from "./memory.js";
 import { field, repeated } from "./mutator.js";
 import { attempt, type Target } from "./target.js";
 import { wireTargets } from "./wire-targets.js";
+import { allServices } from "../support/all-methods.js";
 
 /** An object takes at least 24 bytes and a slice of a buffer about 100, so no decoder into objects stays near the size of a message of tiny items. */
 const MEMORY_PER_BYTE_MAX = 56;
@@ -43,7 +44,7 @@ root.resolvePath = (_from, path) => (path.startsWith("google/protobuf/") ? path 
 root.loadSync([...publicProtoFiles]).resolveAll();
 
 test("no list of any request takes more than a multiple of the request's size", async () => {
-  const methods = Object.values(services).flatMap((service): { path: string; requestDeserialize(bytes: Buffer): unknown }[] => Object.values(service));
+  const methods = allServices.flatMap((service): { path: string; requestDeserialize(bytes: Buffer): unknown }[] => Object.values(service));
   let lists = 0;
   for (const { path: name, requestDeserialize } of methods.filter(({ path }) => path.startsWith("/quire.v1."))) {
     const [, service = "", method = ""] = name.split("/");
@@ -96,7 +97,7 @@ test("a request that is full of the smallest valid batches is accepted, and one 
 
 test("a list is limited, and so cannot be sent with the wrong wire type, which the generated decoder ignores", () => {
   const refusalOf = (item: string): string => {
-    const request: unknown = services.fetchService.ListOffsets.requestDeserialize(repeated(Buffer.from(item, "hex"), 30_000));
+    const request: unknown = fetchService.ListOffsets.requestDeserialize(repeated(Buffer.from(item, "hex"), 30_000));
     assert.ok(request instanceof MalformedRequest);
     return request.error.message;
   };

@@ -2,6 +2,8 @@ import { readdirSync } from "node:fs";
 import type { MethodRow } from "../../src/api/method-row.js";
 import { createMethodTable } from "../../src/api/method-table.js";
 import { protocols } from "../../src/installed/broker.js";
+import * as coreServices from "../../src/wire/services.js";
+import { serviceOf } from "../../src/wire/method.js";
 
 /** Finds the rows by the names of their files, so that the general tests import no protocol. */
 async function rowsOf(protocol: string): Promise<MethodRow[]> {
@@ -13,6 +15,9 @@ async function rowsOf(protocol: string): Promise<MethodRow[]> {
 
 /** The rows of the core and of all installed protocols. Their handlers lack the protocols' parts. */
 export const allMethods = createMethodTable((await Promise.all(protocols.map(({ name }) => rowsOf(name)))).flat());
+
+/** The definitions of the core's services, and of those that the installed protocols add. */
+export const allServices = [...new Set([...Object.values(coreServices), ...[...allMethods.values()].map(({ method }) => serviceOf(method))])];
 
 const METHODS_OF_PROTOCOLS = { amqp: /Amqp/, mqtt: /Mqtt/, rocketmq: /HalfMessage/ };
 

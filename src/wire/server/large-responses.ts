@@ -16,6 +16,8 @@ export const largeResponseLimits = {
 /** The size that gRPC libraries accept by default. */
 const USUAL_BYTES = limits.responseBytes + MIB;
 
+/** The internal services of brokers, and the standard ones for health and reflection. All other services can send records to clients. */
+const EXEMPT_METHODS = /^\/(quire\.internal|grpc)\./;
 /** The methods with which released TypeScript clients read records. They would repeat a call without end if gRPC itself refused the response. */
 const REPEATED_METHODS = /\/(Subscribe|Work|ReadCopy|ExportBatches)$/;
 /** Those clients have no name of their own. */
@@ -48,7 +50,7 @@ export class LargeResponses {
   readonly intercept: ServerInterceptor = ({ path }, intercepted) => {
     const internals = intercepted as unknown as CallInternals;
     const { serializeMessage } = internals;
-    if (!path.startsWith("/quire.v1.") && !path.startsWith("/apache.rocketmq.")) return intercepted as ReturnType<ServerInterceptor>;
+    if (EXEMPT_METHODS.test(path)) return intercepted as ReturnType<ServerInterceptor>;
     internals.serializeMessage = (value) => {
       const message = serializeMessage.call(internals, value);
       const bytes = message.length - PREFIX_BYTES;

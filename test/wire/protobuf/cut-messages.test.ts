@@ -4,10 +4,11 @@ import protobuf from "protobufjs";
 import { peerService } from "../../../src/core/links/peer-service.js";
 import { MalformedRequest } from "../../../src/wire/method.js";
 import { MalformedError } from "../../../src/wire/protobuf/proto-reader.js";
-import * as services from "../../../src/wire/services.js";
+import { adminService } from "../../../src/wire/services.js";
 import { healthService } from "../../../src/wire/standard-services.js";
 import { field } from "../../fuzz/mutator.js";
 import { protoRoot, publicProtoFiles } from "../../support/load-proto.js";
+import { allServices } from "../../support/all-methods.js";
 
 const root = new protobuf.Root();
 root.resolvePath = (_from, path) => (path.startsWith("google/protobuf/") ? path : `${protoRoot}/${path}`);
@@ -51,7 +52,7 @@ interface Method {
 test("a request or a response with a cut value is refused, in every field of every method", () => {
   const { Bulk: _bulk, Control: _control, ...peerCalls } = peerService;
   let messages = 0;
-  for (const method of [...Object.values(services), peerCalls].flatMap((service): Method[] => Object.values(service))) {
+  for (const method of [...allServices, peerCalls].flatMap((service): Method[] => Object.values(service))) {
     const [, service = "", name = ""] = method.path.split("/");
     const { resolvedRequestType, resolvedResponseType } = root.lookupService(service).methods[name] as protobuf.Method;
     for (const { path, bytes } of cutMessages(resolvedRequestType as protobuf.Type)) {
@@ -72,7 +73,7 @@ test("the key and the value of a map's entry are checked too", () => {
 });
 
 test("a name is not read from bytes that only a lenient decoder takes for one, and unknown fields are skipped", () => {
-  const { requestDeserialize } = services.adminService.DeleteTopic;
+  const { requestDeserialize } = adminService.DeleteTopic;
   const name = Buffer.from("orders").toString("hex");
   const invalid = {
     "a varint": `0806${name}`,

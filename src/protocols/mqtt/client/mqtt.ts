@@ -6,7 +6,6 @@ import type { ClientOptions } from "../../../client/options/connect-options.js";
 import { checkNames, checkNumber } from "../../../client/options/option-checks.js";
 import type { Init } from "../../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../../wire/method.js";
-import { mqttService } from "../../../wire/services.js";
 import type { MqttClient, MqttClientDetail, MqttMessage, MqttSharedGroup, MqttSharedGroupDetail, MqttSummary } from "../model/descriptions.js";
 import type { ChangedMappings, MappingTable } from "../model/mapping.js";
 import { nameProblem } from "../model/names.js";
@@ -21,6 +20,7 @@ import {
   plain,
 } from "./mqtt-lists.js";
 import { checkMapping, type MqttMappingRequest, type MqttPlace, placeOf, tableFrom, withMapping, withoutMapping } from "./mqtt-mappings.js";
+import { mqttService } from "../model/mqtt-rpcs.js";
 
 export interface MqttMapOptions extends CallLimits, Pick<MqttMappingRequest, "partitions"> {
   /** 1 is the first. Default: the filter's present position, or else the last one at which it can match. */
