@@ -244,3 +244,9 @@ export function toQuireError(thrown: unknown): QuireError {
   const message = thrown instanceof Error ? thrown.message : String(thrown);
   return new QuireError("INTERNAL", `unexpected failure: ${message}`, { cause: thrown });
 }
+
+/** Returns a `QuireError` unchanged. Throws any other value again, because it is a bug and not a refusal. */
+export function toRefusal(thrown: unknown): QuireError {
+  if (thrown instanceof QuireError) return thrown;
+  throw thrown;
+}

@@ -7,12 +7,12 @@ import { MIB } from "../../src/base/limits.js";
 import { MalformedRequest } from "../../src/wire/method.js";
 import { MalformedError } from "../../src/wire/protobuf/proto-reader.js";
 import { fetchService } from "../../src/wire/services.js";
+import { allServices } from "../support/all-methods.js";
 import { protoRoot, publicProtoFiles } from "../support/load-proto.js";
 import { growthDuring } from "./memory.js";
 import { field, repeated } from "./mutator.js";
 import { attempt, type Target } from "./target.js";
 import { wireTargets } from "./wire-targets.js";
-import { allServices } from "../support/all-methods.js";
 
 /** An object takes at least 24 bytes and a slice of a buffer about 100, so no decoder into objects stays near the size of a message of tiny items. */
 const MEMORY_PER_BYTE_MAX = 56;

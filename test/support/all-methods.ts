@@ -2,8 +2,8 @@ import { readdirSync } from "node:fs";
 import type { MethodRow } from "../../src/api/method-row.js";
 import { createMethodTable } from "../../src/api/method-table.js";
 import { protocols } from "../../src/installed/broker.js";
-import * as coreServices from "../../src/wire/services.js";
 import { serviceOf } from "../../src/wire/method.js";
+import * as coreServices from "../../src/wire/services.js";
 
 /** Finds the rows by the names of their files, so that the general tests import no protocol. */
 async function rowsOf(protocol: string): Promise<MethodRow[]> {

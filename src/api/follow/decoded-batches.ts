@@ -1,4 +1,4 @@
-import { QuireError } from "../../base/errors.js";
+import { QuireError, toRefusal } from "../../base/errors.js";
 import { KIB, MIB } from "../../base/limits.js";
 import type { Clock } from "../../base/ports.js";
 import { ConversionCache } from "../../base/records/conversion-cache.js";
@@ -33,11 +33,11 @@ export class DecodedBatches {
     const key = `${topicId}/${partition}/${batch.baseOffset}/${batch.recordCount}`;
     const known = this.#cache.find(key);
     if (known !== undefined) return known;
-    if (batch.compression !== Compression.none) return this.#cache.convert(key, () => this.#uncompress(partition, batch).catch(keepRefusal));
+    if (batch.compression !== Compression.none) return this.#cache.convert(key, () => this.#uncompress(partition, batch).catch(toRefusal));
     try {
       return this.#cache.add(key, encoderOf(partition, batch, batch.body).advance(Number.POSITIVE_INFINITY) as EncodedRecords);
     } catch (thrown) {
-      return keepRefusal(thrown);
+      return toRefusal(thrown);
     }
   }
 
@@ -53,8 +53,3 @@ export class DecodedBatches {
 
 const encoderOf = (partition: number, { baseOffset, baseTimestampMs, recordCount }: FetchedBatch, body: Buffer): FollowedRecordsEncoder =>
   new FollowedRecordsEncoder(body, { partition, baseOffset, baseTimestampMs, recordCount });
-
-function keepRefusal(thrown: unknown): QuireError {
-  if (thrown instanceof QuireError) return thrown;
-  throw thrown;
-}

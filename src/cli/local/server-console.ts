@@ -1,5 +1,6 @@
 /** The console, metrics and probes of `quire server`. */
 
+import { hostOf } from "../../base/address.js";
 import { QuireError } from "../../base/errors.js";
 import { type Logger, type Metrics, noOpMetrics, silentLogger } from "../../base/ports.js";
 import { systemClock } from "../../base/system-ports.js";
@@ -105,8 +106,6 @@ function withoutHttp(logger: Logger, listen: string, why: string): ServerConsole
   logger.warn({ listen }, `the console, metrics and probes are not served, because ${why}; set http.listen to another address, or to off`);
   return none;
 }
-
-const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(":"));
 
 /** A wildcard address such as 0.0.0.0 has no host that browsers can use. The host at which clients reach the broker replaces it. */
 export function browserAddressOf(listen: string, { advertise, listen: forClients }: Pick<Config, "advertise" | "listen">): string {

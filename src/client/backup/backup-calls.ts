@@ -21,6 +21,7 @@ import { type GroupPartitionDescription, partitionDescription } from "../admin/g
 import { type TopicDescription, topicDescription } from "../admin/topic-description.js";
 import { configureQueue, type QueueConfiguration } from "../queue/configure-queue.js";
 import { allPages } from "../shared/all-pages.js";
+import { withoutMarks } from "../shared/without-marks.js";
 import { type StoredBatch, storedBatches } from "./chunk-codec.js";
 import { type BackupClient, LeaderCalls } from "./leader-calls.js";
 
@@ -341,7 +342,3 @@ export class BackupCalls {
     return { timeoutMs: this.#client.options.adminTimeoutMs };
   }
 }
-
-/** Removes the properties that the protobuf decoder adds for optional fields. */
-const withoutMarks = <Message extends object>(message: Message): Message =>
-  Object.fromEntries(Object.entries(message).filter(([name]) => !name.startsWith("_"))) as Message;

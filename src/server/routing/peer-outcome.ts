@@ -1,14 +1,9 @@
 /** An answer or a refusal, as JSON between brokers. */
-import { QuireError, type Reason } from "../../base/errors.js";
+import { QuireError, type Reason, toRefusal } from "../../base/errors.js";
 
 export type Outcome =
   | { readonly answer: unknown }
   | { readonly error: { readonly reason: Reason; readonly message: string; readonly details: QuireError["details"] } };
-
-export function toRefusal(thrown: unknown): QuireError {
-  if (thrown instanceof QuireError) return thrown;
-  throw thrown;
-}
 
 export function toOutcome(thrown: unknown): Outcome {
   const { reason, message, details } = toRefusal(thrown);

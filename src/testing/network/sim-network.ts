@@ -1,4 +1,5 @@
 import type { ChannelOptions } from "@grpc/grpc-js";
+import { hostOf } from "../../base/address.js";
 import { QuireError } from "../../base/errors.js";
 import { limits } from "../../base/limits.js";
 import type { BrokerPorts } from "../../node/broker-ports.js";
@@ -245,5 +246,3 @@ export class SimNetwork implements ChannelNetwork, ServerNetwork {
     return host;
   }
 }
-
-const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(":"));

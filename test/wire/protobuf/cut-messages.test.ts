@@ -7,8 +7,8 @@ import { MalformedError } from "../../../src/wire/protobuf/proto-reader.js";
 import { adminService } from "../../../src/wire/services.js";
 import { healthService } from "../../../src/wire/standard-services.js";
 import { field } from "../../fuzz/mutator.js";
-import { protoRoot, publicProtoFiles } from "../../support/load-proto.js";
 import { allServices } from "../../support/all-methods.js";
+import { protoRoot, publicProtoFiles } from "../../support/load-proto.js";
 
 const root = new protobuf.Root();
 root.resolvePath = (_from, path) => (path.startsWith("google/protobuf/") ? path : `${protoRoot}/${path}`);

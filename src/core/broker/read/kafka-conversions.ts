@@ -1,5 +1,5 @@
 import { crc32 } from "../../../base/algorithms/crc32.js";
-import { QuireError } from "../../../base/errors.js";
+import { QuireError, toRefusal } from "../../../base/errors.js";
 import { offset } from "../../../base/ids.js";
 import { KIB, limits, MIB } from "../../../base/limits.js";
 import type { Clock } from "../../../base/ports.js";
@@ -54,7 +54,7 @@ export class KafkaConversions {
   ): Promise<readonly Frame[]> {
     const isPacked = isCopy && isCompressed(frame);
     const key = ConversionCache.keyOf(`${replicaSetId}/${isPacked}/${bytesMax}`, frame);
-    const parts = this.#cache.find(key) ?? (await this.#cache.convert(key, () => this.#convert(frame, isPacked, bytesMax).catch(keepRefusal)));
+    const parts = this.#cache.find(key) ?? (await this.#cache.convert(key, () => this.#convert(frame, isPacked, bytesMax).catch(toRefusal)));
     if (!(parts instanceof QuireError)) return parts;
     // A client that knows the format reports the problem for this batch alone, and can continue.
     if (kafkaCompressions !== 0) return [frame];
@@ -99,11 +99,6 @@ export class KafkaConversions {
     }
     yield part();
   }
-}
-
-export function keepRefusal(thrown: unknown): QuireError {
-  if (thrown instanceof QuireError) return thrown;
-  throw thrown;
 }
 
 const frameOfPart = (frame: Frame, { first, recordCount, maxTimestampMs, records }: Part, body: Buffer): Frame => ({

@@ -1,5 +1,5 @@
 import { crc32 } from "../../../base/algorithms/crc32.js";
-import { QuireError } from "../../../base/errors.js";
+import { QuireError, toRefusal } from "../../../base/errors.js";
 import type { RecordMatcher } from "../../../base/filters/compile-filter.js";
 import { type Offset, offset } from "../../../base/ids.js";
 import { filterLimits, KIB, MIB } from "../../../base/limits.js";
@@ -10,7 +10,6 @@ import { frameBytes } from "../../../base/records/frame-codec.js";
 import { Compression } from "../../../base/records/record-batch.js";
 import type { RecordCodec } from "../formats/record-codec.js";
 import { FilterTurns } from "./filter-turns.js";
-import { keepRefusal } from "./kafka-conversions.js";
 
 const CACHE_BYTES = 16 * MIB;
 /** An uncompressed batch with at most this many records is divided again for each read, which is cheaper than the cache. */
@@ -94,13 +93,13 @@ export class RecordSelector {
     try {
       return { body, ends: this.#records.layout(body, batch.recordCount, body.length).ends };
     } catch (thrown) {
-      return keepRefusal(thrown);
+      return toRefusal(thrown);
     }
   }
 
   async #divideCached(frame: Frame, { replicaSetId, recordBytesMax }: SelectionRequest): Promise<Divided | QuireError> {
     const key = `${ConversionCache.keyOf(replicaSetId, frame)}/${frame.offsetSpan}/${recordBytesMax}`;
-    return this.#cache.find(key) ?? (await this.#cache.convert(key, () => this.#divideInSlices(frame, recordBytesMax).catch(keepRefusal)));
+    return this.#cache.find(key) ?? (await this.#cache.convert(key, () => this.#divideInSlices(frame, recordBytesMax).catch(toRefusal)));
   }
 
   async #divideInSlices(frame: Frame, recordBytesMax: number | undefined): Promise<Divided> {

@@ -11,6 +11,7 @@ import type { Init } from "../../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../../wire/method.js";
 import { clusterService } from "../../../wire/services.js";
 import { amqpNotEnabled } from "../model/amqp-refusals.js";
+import { amqpService } from "../model/amqp-rpcs.js";
 import { countOf, readDefinitions } from "../model/definitions-file.js";
 import { definitionsJson, lastingObjects, type ObjectLists } from "../model/definitions-json.js";
 import type { AmqpKind, AmqpObject } from "../model/descriptions.js";
@@ -20,7 +21,6 @@ import { jsonOfTable, tableOfJson } from "../model/table-json.js";
 import type { FormerTtl } from "../model/topology.js";
 import type { AmqpDeclarations, AmqpNames, AmqpObjects, AmqpQueueStorage } from "./amqp-description.js";
 import { definitionsParts } from "./definitions-parts.js";
-import { amqpService } from "../model/amqp-rpcs.js";
 
 export interface ListAmqpOptions extends CallLimits {
   /** Default: all virtual hosts. */

@@ -2,9 +2,9 @@ import type { Edge } from "../../../api/edge.js";
 import { ADMIN_MS, type MethodRow, onlyFor, unary } from "../../../api/method-row.js";
 import { altersCluster, bySession, filtered } from "../../../api/security/needs.js";
 import { shortened } from "../../../base/shown.js";
+import { amqpService } from "../model/amqp-rpcs.js";
 import type { AmqpRouting } from "./amqp-routing.js";
 import * as amqp from "./amqp-service.js";
-import { amqpService } from "../model/amqp-rpcs.js";
 
 /** The handlers of changes check the same permissions as the AMQP listener, and record each change. Brokers forward the changes as commands. */
 export const amqpMethods: readonly MethodRow<Edge & AmqpRouting>[] = onlyFor("clients", [

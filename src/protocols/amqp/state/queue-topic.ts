@@ -2,7 +2,7 @@
 
 import { limits, MIB } from "../../../base/limits.js";
 import { isTopicName } from "../../../base/names.js";
-import { type NumberBounds, topicBounds } from "../../../base/topics/number-bounds.js";
+import { nearest, topicBounds } from "../../../base/topics/number-bounds.js";
 import type { TopicSettings } from "../../../core/cluster/view.js";
 import { bytesOf } from "../model/short-text.js";
 import type { AmqpName, QueueRules } from "../model/topology.js";
@@ -48,10 +48,8 @@ export function changedTopicSettings(before: QueueRules, after: QueueRules): Par
   return Object.fromEntries(Object.entries(ownedTopicSettings(after)).filter(([name, value]) => former[name] !== value));
 }
 
-const within = (value: number, { min, max }: NumberBounds): number => Math.min(max, Math.max(min, value));
-
 const streamRetention = ({ ageMsMax, lengthBytesMax, segmentBytes }: QueueRules): Partial<TopicSettings> => ({
-  retentionMs: ageMsMax === undefined ? 0 : within(ageMsMax, topicBounds.retentionMs),
-  retentionBytes: lengthBytesMax === undefined ? 0 : within(lengthBytesMax, topicBounds.retentionBytes),
-  ...(segmentBytes !== undefined && { segmentBytes: within(segmentBytes, topicBounds.segmentBytes) }),
+  retentionMs: ageMsMax === undefined ? 0 : nearest(ageMsMax, topicBounds.retentionMs),
+  retentionBytes: lengthBytesMax === undefined ? 0 : nearest(lengthBytesMax, topicBounds.retentionBytes),
+  ...(segmentBytes !== undefined && { segmentBytes: nearest(segmentBytes, topicBounds.segmentBytes) }),
 });

@@ -52,7 +52,3 @@ export function listRequest<Options extends PageOptions>(what: string, options: 
   }
   return { ...options, pageToken: options.after };
 }
-
-/** Removes the marks that the decoder adds for `optional` fields. */
-export const plain = <Message extends object>(message: Message): Message =>
-  Object.fromEntries(Object.entries(message).filter(([name]) => !name.startsWith("_"))) as Message;

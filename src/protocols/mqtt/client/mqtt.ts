@@ -4,10 +4,12 @@ import { shown } from "../../../base/shown.js";
 import { type CallLimits, type Calls, LIMIT_NAMES } from "../../../client/connection/calls.js";
 import type { ClientOptions } from "../../../client/options/connect-options.js";
 import { checkNames, checkNumber } from "../../../client/options/option-checks.js";
+import { withoutMarks } from "../../../client/shared/without-marks.js";
 import type { Init } from "../../../wire/messages/messages.js";
 import type { UnaryMethod } from "../../../wire/method.js";
 import type { MqttClient, MqttClientDetail, MqttMessage, MqttSharedGroup, MqttSharedGroupDetail, MqttSummary } from "../model/descriptions.js";
 import type { ChangedMappings, MappingTable } from "../model/mapping.js";
+import { mqttService } from "../model/mqtt-rpcs.js";
 import { nameProblem } from "../model/names.js";
 import {
   checkText,
@@ -17,10 +19,8 @@ import {
   type MqttPage,
   type MqttRetainedOptions,
   type MqttRetainedPage,
-  plain,
 } from "./mqtt-lists.js";
 import { checkMapping, type MqttMappingRequest, type MqttPlace, placeOf, tableFrom, withMapping, withoutMapping } from "./mqtt-mappings.js";
-import { mqttService } from "../model/mqtt-rpcs.js";
 
 export interface MqttMapOptions extends CallLimits, Pick<MqttMappingRequest, "partitions"> {
   /** 1 is the first. Default: the filter's present position, or else the last one at which it can match. */
@@ -51,20 +51,20 @@ export class MqttAdmin {
 
   /** Returns the totals of the cluster. Those of large fleets can be a few seconds old. */
   async summary(callLimits: CallLimits = {}): Promise<MqttSummary> {
-    return plain(await this.#read(mqttService.GetMqttSummary, {}, callLimits));
+    return withoutMarks(await this.#read(mqttService.GetMqttSummary, {}, callLimits));
   }
 
   /** Returns a page of the sessions, online and offline. */
   async clients(options: MqttClientsOptions = {}): Promise<MqttPage<MqttClient>> {
     const request = listRequest("clients", options, ["contains", "order", "user", "state", "nodeId"]);
     const { clients, nextPageToken, ...rest } = await this.#read(mqttService.ListMqttClients, request, options);
-    return { items: clients.map(plain), next: nextPageToken || undefined, ...rest };
+    return { items: clients.map(withoutMarks), next: nextPageToken || undefined, ...rest };
   }
 
   /** Returns a session with its subscriptions and will. @throws QuireError SESSION_NOT_FOUND */
   async client(clientId: string, callLimits: CallLimits = {}): Promise<MqttClientDetail> {
     const { client, filters, will, ...rest } = await this.#read(mqttService.GetMqttClient, { clientId: checkText("clientId", clientId) }, callLimits);
-    return plain({ ...(client as MqttClient), filters: filters.map(plain), ...(will && { will: plain(will) }), ...rest });
+    return withoutMarks({ ...(client as MqttClient), filters: filters.map(withoutMarks), ...(will && { will: withoutMarks(will) }), ...rest });
   }
 
   /**
@@ -92,14 +92,14 @@ export class MqttAdmin {
   /** Returns the group of `$share/GROUP/FILTER` with its members. @throws QuireError GROUP_NOT_FOUND */
   async sharedGroup(filter: string, callLimits: CallLimits = {}): Promise<MqttSharedGroupDetail> {
     const { group, clients } = await this.#read(mqttService.GetMqttSharedGroup, { filter: checkText("filter", filter) }, callLimits);
-    return { ...(group as MqttSharedGroup), clients: clients.map(plain) };
+    return { ...(group as MqttSharedGroup), clients: clients.map(withoutMarks) };
   }
 
   /** Returns a page of retained messages, by partition and then by name. @throws QuireError INVALID_NAME; CONFLICT if the mappings change between pages */
   async retained(options: MqttRetainedOptions = {}): Promise<MqttRetainedPage> {
     const request = listRequest("retained", options, ["filter", "payloadBytesMax"]);
     const { messages, nextPageToken } = await this.#read(mqttService.ListMqttRetained, request, options);
-    return { items: messages.map(plain), next: nextPageToken || undefined };
+    return { items: messages.map(withoutMarks), next: nextPageToken || undefined };
   }
 
   /** Returns the retained message of an MQTT topic, or undefined. @throws QuireError INVALID_NAME */

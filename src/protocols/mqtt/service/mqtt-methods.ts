@@ -8,12 +8,12 @@ import { onCluster, onTopic } from "../../../server/routing/needs.js";
 import { backupService } from "../../../wire/services.js";
 import { mappingLimits } from "../model/mapping.js";
 import { mqttLimits } from "../model/mqtt-limits.js";
+import { mqttService } from "../model/mqtt-rpcs.js";
 import { listMappings, setMappings } from "./mappings/change-mappings.js";
 import * as mqttBackup from "./mqtt-backup-service.js";
 import type { MqttParts } from "./mqtt-parts.js";
 import type { MqttRouting } from "./mqtt-routing.js";
 import * as mqtt from "./mqtt-service.js";
-import { mqttService } from "../model/mqtt-rpcs.js";
 
 const adminMethods: readonly MethodRow<Edge & MqttRouting<MqttParts>>[] = onlyFor("clients", [
   unary(mqttService.ListMqttMappings, { deadlineMs: LOOKUP_MS, writes: false, needs: describesCluster, handle: listMappings }),

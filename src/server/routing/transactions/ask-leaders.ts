@@ -1,11 +1,11 @@
 /** Brings requests about transactions to the leaders of their partitions. */
 
 import type { CallContext } from "../../../base/call-context.js";
-import { type QuireError, toQuireError } from "../../../base/errors.js";
+import { type QuireError, toQuireError, toRefusal } from "../../../base/errors.js";
 import type { NodeId } from "../../../base/ids.js";
 import { leaderUnknown } from "../../../base/refusals.js";
 import type { AskLeaders, RequestKind, TransactionAnswer, TransactionRequest } from "../../../core/broker/transactions/transactions-port.js";
-import { fromOutcome, type Outcome, toOutcome, toRefusal } from "../peer-outcome.js";
+import { fromOutcome, type Outcome, toOutcome } from "../peer-outcome.js";
 import { otherBroker } from "../remote-broker.js";
 import type { Routing } from "../routing.js";
 import { REQUESTS_PER_CALL } from "./transaction-calls.js";

@@ -1,8 +1,7 @@
 import { type CallContext, countdown } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
+import { QuireError, toRefusal } from "../../../../base/errors.js";
 import { AMQP_DURABILITY_LEVEL } from "../../../../base/feature-level.js";
 import { delay } from "../../../../base/waiting.js";
-import { toRefusal } from "../../../../server/routing/peer-outcome.js";
 import { amqpLimits } from "../../model/amqp-limits.js";
 import { describeObject } from "../../model/amqp-refusals.js";
 import { isGone, type QueueLeaders } from "./queue-leaders.js";

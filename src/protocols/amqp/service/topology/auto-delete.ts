@@ -1,7 +1,6 @@
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
+import { QuireError, toRefusal } from "../../../../base/errors.js";
 import type { Timer } from "../../../../base/ports.js";
-import { toRefusal } from "../../../../server/routing/peer-outcome.js";
 import type { ExchangeInfo } from "../../model/topology.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpRouting } from "../amqp-routing.js";

@@ -1,5 +1,5 @@
 import type { CallContext } from "../../../../base/call-context.js";
-import { toRefusal } from "../../../../server/routing/peer-outcome.js";
+import { toRefusal } from "../../../../base/errors.js";
 import type { AmqpMessage } from "../../model/message.js";
 import type { AmqpName, BindingSpec, ExchangeInfo, PolicySpec, QueueType, StoredQueueInfo } from "../../model/topology.js";
 import type { AmqpChange, AmqpView } from "../../state/amqp-info.js";

@@ -1,10 +1,9 @@
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
+import { QuireError, toRefusal } from "../../../../base/errors.js";
 import { AMQP_LEVEL } from "../../../../base/feature-level.js";
 import type { NodeId } from "../../../../base/ids.js";
 import { BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
-import { toRefusal } from "../../../../server/routing/peer-outcome.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpRouting } from "../amqp-routing.js";
 

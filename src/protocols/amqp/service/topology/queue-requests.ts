@@ -3,12 +3,11 @@
 import type { Operation, Permission } from "../../../../base/access/access.js";
 import { onQueue } from "../../../../base/access/scoped-rule-names.js";
 import { countdown } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
+import { QuireError, toRefusal } from "../../../../base/errors.js";
 import { CLOSED_QUEUES_LEVEL } from "../../../../base/feature-level.js";
 import { queueLimits } from "../../../../base/limits.js";
 import { checkTopicName } from "../../../../base/names.js";
 import type { PartitionAnswer } from "../../../../core/broker/queues/queues-port.js";
-import { toRefusal } from "../../../../server/routing/peer-outcome.js";
 import { onExchange, onServerNamedQueues } from "../../model/amqp-permissions.js";
 import { amqpQueueNotFound, describeObject, preconditionFailed } from "../../model/amqp-refusals.js";
 import { fieldOf } from "../../model/field-table.js";

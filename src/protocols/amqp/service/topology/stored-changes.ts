@@ -1,11 +1,10 @@
 import { type CallContext, countdown, ownCall } from "../../../../base/call-context.js";
-import { QuireError } from "../../../../base/errors.js";
+import { QuireError, toRefusal } from "../../../../base/errors.js";
 import { LEASE_HOLDERS_LEVEL } from "../../../../base/feature-level.js";
 import { retryDelayMs } from "../../../../base/retry.js";
 import { delay } from "../../../../base/waiting.js";
 import { awaitBrokers, BROKER_WAIT_MS_MAX } from "../../../../server/routing/await-brokers.js";
 import { awaitView } from "../../../../server/routing/await-view.js";
-import { toRefusal } from "../../../../server/routing/peer-outcome.js";
 import type { AmqpCommand, AmqpOutcome } from "../../state/amqp-info.js";
 import { amqpOf } from "../../state/local-amqp.js";
 import type { AmqpRouting } from "../amqp-routing.js";

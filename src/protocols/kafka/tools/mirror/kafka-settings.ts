@@ -1,5 +1,5 @@
 /** Translates the settings of a Kafka topic that decide which records it keeps, and their timestamps. */
-import { type NumberBounds, topicBounds } from "../../../../base/topics/number-bounds.js";
+import { type NumberBounds, nearest, topicBounds } from "../../../../base/topics/number-bounds.js";
 import { isLarge } from "../../../../base/topics/size-limits.js";
 import type { TopicSettings } from "../../../../client/index.js";
 import type { TopicConfigs } from "../wire-client/topic-configs.js";
@@ -38,5 +38,3 @@ export function settingsOfKafkaTopic(configs: TopicConfigs): TopicSettings {
 
 /** "No limit" is −1 in Kafka and 0 in Quire. An unknown limit becomes none, so that the copy keeps at least what the source keeps. */
 const limit = (value: number, bounds: NumberBounds): number => (value >= 0 && value <= bounds.max ? nearest(value, bounds) : 0);
-
-const nearest = (value: number, { min, max }: NumberBounds): number => Math.min(max, Math.max(min, value));

@@ -1,5 +1,5 @@
+import { toRefusal } from "../../../../../base/errors.js";
 import { METADATA_REPLICA_SET, type NodeId } from "../../../../../base/ids.js";
-import { toRefusal } from "../../../../../server/routing/peer-outcome.js";
 import { temporaryLimits } from "../../../model/amqp-limits.js";
 import type { Claim, ClaimAnswer, HeldNames, Verdict } from "../relay/notes.js";
 import { within } from "../retries.js";

@@ -1,5 +1,5 @@
+import { toRefusal } from "../../../../../base/errors.js";
 import type { Timer } from "../../../../../base/ports.js";
-import { toRefusal } from "../../../../../server/routing/peer-outcome.js";
 import { temporaryLimits } from "../../../model/amqp-limits.js";
 import type { Claim, ClaimAnswer, HeldNames, Verdict } from "../relay/notes.js";
 import type { TemporaryParts } from "../temporary-parts.js";

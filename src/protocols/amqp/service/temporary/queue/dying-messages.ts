@@ -1,7 +1,7 @@
 import { Fifo } from "../../../../../base/algorithms/fifo.js";
+import { toRefusal } from "../../../../../base/errors.js";
 import type { Clock } from "../../../../../base/ports.js";
 import { delay } from "../../../../../base/waiting.js";
-import { toRefusal } from "../../../../../server/routing/peer-outcome.js";
 import { temporaryLimits } from "../../../model/amqp-limits.js";
 import type { DeathReason } from "../../../model/death-reason.js";
 import type { Refusals } from "../../amqp-queue.js";

@@ -1,7 +1,7 @@
 import type { CallContext } from "../../../../../base/call-context.js";
+import { toRefusal } from "../../../../../base/errors.js";
 import { AMQP_LEVEL } from "../../../../../base/feature-level.js";
 import type { NodeId } from "../../../../../base/ids.js";
-import { toRefusal } from "../../../../../server/routing/peer-outcome.js";
 import type { AmqpName } from "../../../model/topology.js";
 import type { QueueCounts } from "../../amqp-queue.js";
 import type { ListedConsumer } from "../../listed-consumers.js";

@@ -1,9 +1,9 @@
 import type { CallContext } from "../../../../../base/call-context.js";
-import { QuireError } from "../../../../../base/errors.js";
+import { QuireError, toRefusal } from "../../../../../base/errors.js";
 import type { NodeId } from "../../../../../base/ids.js";
 import { NoAnswerError } from "../../../../../base/no-answer-error.js";
 import { notConnected } from "../../../../../base/refusals.js";
-import { fromOutcome, toRefusal } from "../../../../../server/routing/peer-outcome.js";
+import { fromOutcome } from "../../../../../server/routing/peer-outcome.js";
 import type { SessionCall } from "../../../../../server/security/session-call.js";
 import { temporaryLimits } from "../../../model/amqp-limits.js";
 import { amqpQueueNotFound, describeObject } from "../../../model/amqp-refusals.js";

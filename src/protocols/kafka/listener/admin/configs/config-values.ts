@@ -1,5 +1,5 @@
 /** Parsers for the values of Kafka's configurations. Each refuses with INVALID_CONFIG. */
-import type { NumberBounds } from "../../../../../base/topics/number-bounds.js";
+import { type NumberBounds, nearest } from "../../../../../base/topics/number-bounds.js";
 import { refuse, shown } from "../refusal.js";
 
 /** Java's `Long.MAX_VALUE`, which means "never" in Kafka's settings. */
@@ -20,8 +20,6 @@ export function wholeNumber(given: Given, min: number): number {
     refuseValue(given, `use a whole number${Number.isFinite(min) ? ` of at least ${min}` : ""}`);
   return Number(given.text);
 }
-
-export const nearest = (value: number, { min, max }: NumberBounds): number => Math.min(max, Math.max(min, value));
 
 /** Returns Quire's 0, "no limit", for -1 and for a value above the bounds. Kafka's 0 means "at once", and becomes the minimum. */
 export const limitOrZero = (value: number, bounds: NumberBounds): number => (value === -1 || value > bounds.max ? 0 : nearest(value, bounds));
