@@ -3,19 +3,15 @@ import { stateKinds } from "../../src/installed/state-kinds.js";
 import { parseClusterFile } from "../../src/tools/cluster-file/cluster-file.js";
 import type { Target } from "./target.js";
 
-const FILES = [
-  "x-a: &a { retentionMs: 7d }\ntopics:\n  - name: a\n    <<: *a\n",
-  "schedules: [{ name: a, topic: b, everyMs: 1s, key: { base64: AA== } }]",
-  "bindings: [{ source: a, destination: b, arguments: { c: [d: 1.5, null] } }]",
-];
+const FILES = ["x-a: &a { retentionMs: 7d }\ntopics:\n  - name: a\n    <<: *a\n", "schedules: [{ name: a, topic: b, everyMs: 1s, key: { base64: AA== } }]"];
 
-export const clusterFileTargets: readonly Target[] = [
-  {
-    name: "a cluster file",
-    valid: () => FILES.map((text) => Buffer.from(text)),
-    parse: (bytes) => parseClusterFile({ path: "cluster.yaml", content: bytes.toString() }, stateKinds),
-    refusals: ["INVALID_FIELD"],
-    // The YAML library makes several objects for each token, and an error with a stack for each wrong one.
-    memoryPerByte: 10_000,
-  },
-];
+export const clusterFileTarget = (name: string, files: readonly string[]): Target => ({
+  name,
+  valid: () => files.map((text) => Buffer.from(text)),
+  parse: (bytes) => parseClusterFile({ path: "cluster.yaml", content: bytes.toString() }, stateKinds),
+  refusals: ["INVALID_FIELD"],
+  // The YAML library makes several objects for each token, and an error with a stack for each wrong one.
+  memoryPerByte: 10_000,
+});
+
+export const clusterFileTargets: readonly Target[] = [clusterFileTarget("a cluster file", FILES)];

@@ -1,4 +1,5 @@
 import type { Target } from "../../fuzz/target.js";
+import { amqpFileTarget } from "../../protocols/amqp/fuzz/amqp-file-target.js";
 import { amqpTargets } from "../../protocols/amqp/fuzz/amqp-targets.js";
 import { mqttBackupTargets, mqttTargets } from "../../protocols/mqtt/fuzz/mqtt-targets.js";
 import { rocketmqFilterTargets, rocketmqTargets } from "../../protocols/rocketmq/fuzz/rocketmq-targets.js";
@@ -14,6 +15,7 @@ export const linearProtocolTargets: readonly Target[] = [
 // biome-ignore format: one line for each protocol
 export const protocolTargets: readonly Target[] = [
   ...linearProtocolTargets,
+  amqpFileTarget,
   ...mqttBackupTargets,
   ...rocketmqTargets,
 ];

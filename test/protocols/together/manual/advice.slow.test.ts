@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseCommandLine } from "../../../../src/cli/command-line/run-command-line.js";
-import { type Command, commands } from "../../../cli/advice/command-table.js";
-import { adviceIn, type CommandLine, isPlaceholder, optionOf, takesValue } from "../../../cli/advice/find-advice.js";
-import { type UserText, userTexts } from "../../../cli/advice/user-texts.js";
+import { type Command, commands } from "./command-table.js";
+import { adviceIn, type CommandLine, isPlaceholder, optionOf, takesValue } from "./find-advice.js";
+import { type UserText, userTexts } from "./user-texts.js";
 
 /** Flags that no table of options has, by their program. */
 const OTHER_FLAGS = Object.values({
