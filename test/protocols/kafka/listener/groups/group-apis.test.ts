@@ -60,7 +60,8 @@ function broker() {
     view.setLeader({ topic: KAFKA_GROUPS_TOPIC, partition }, 1, 3);
   }
   const groups = { groups: () => [], group: () => undefined };
-  const routing = { view, clock, dataPlane, groups, queues: dataPlane.queues, topicLookup: { catchUp: async () => false } };
+  const kafkaCalls = { ensureCoordinators: async () => {} };
+  const routing = { view, clock, dataPlane, groups, kafkaCalls, queues: dataPlane.queues, topicLookup: { catchUp: async () => false } };
   const apis = groupApis({ routing, logger: silentLogger, addressOf: () => ({ host: "one", port: 1 }) } as unknown as KafkaEdge);
   const connection = new AbortController();
   const user = { rules: [rule("all", "group", "*"), rule("all", "topic", "*")] };
